@@ -84,14 +84,14 @@ uint64_t sk_gaps_last_whole(const sk_condition_selector *selector, const sk_watc
     return now_ms > evidence->expected_ms || now_ms > evidence->due_ms ? input->last_time : 0;
 }
 
-// Returns NaN at time 0 if there is no valid sample.
-static sk_sample last_valid_until(const sk_rule *rule, const sk_series *series, uint64_t until)
+// Returns NaN if there is no valid value.
+static double last_valid_value(const sk_rule *rule, const sk_series *series, uint64_t until)
 {
     sk_rule_readings room;
     sk_series_reader reader;
     sk_sample sample;
     sk_series_reader_init(&reader, sk_rule_readings_of(&room, rule, series));
-    return sk_rule_last_valid(&reader, rule, until, &sample) ? sample : (sk_sample){0, NAN};
+    return sk_rule_last_valid(&reader, rule, until, &sample) ? sample.value : NAN;
 }
 
 // The mark changes with the series' offset and scale.
@@ -223,6 +223,7 @@ static void follow_veto(const sk_rule_gaps *gaps, const sk_rule *rule, const sk_
     uint64_t short_ms = sk_rule_later(is_declared ? SHORT_DECLARED_MS : SHORT_MS, SHORT_PAUSES * pause_ms);
     input->is_awaited = pause_ms && input->verdict.next_ms <= input->verdict.since_ms + short_ms + gaps->grace_ms;
     sk_series_reader_init(&reader, sk_rule_readings_of(&room, rule, question->series));
+    input->last_time = last_valid_time(&reader, rule, question->until);
     bool is_lost = input->verdict.knowledge != SK_KNOWN || input->is_unknown;
     uint64_t from = sk_minus(input->verdict.ended_ms, question->look_back_ms);
     input->is_cycling = is_lost && !pause_ms && changes_twice(&reader, from, input->last_time);
@@ -257,7 +258,6 @@ void sk_gaps_weigh_input(const sk_rule_gaps *gaps, const sk_keyspace *site, cons
                                      .runs_empty = !holds_values && !selector->counts};
     input->evidence = sk_evidence_of(rule, &question);
     bool is_of_steps = is_taken_by(gaps->condition->expr, selector->expr, sk_sample_walk_is_for_meters);
-    if (input->has_veto || selector->is_of_rise) input->last_time = last_valid_until(rule, series, question.until).time;
     if (input->has_veto) follow_veto(gaps, rule, &question, input);
     input->is_steady = input->for_sensors && holds_values && !is_of_steps && !input->evidence.pause_ms;
     if (may_run_out(gaps, selector) && input->evidence.is_of_events) input->evidence = (sk_evidence){0};
@@ -279,9 +279,9 @@ void sk_gaps_follow_input(const sk_rule_gaps *gaps, const sk_rule *rule, const s
 {
     if (!gaps->switches || !(selector->is_input || selector->reads_present)) return;
     double value = input->verdict.reading.value;
-    if (isnan(value)) value = last_valid_until(rule, series, sk_min(input->verdict.reading.time, input->wall_ms)).value;
+    if (isnan(value)) value = last_valid_value(rule, series, sk_min(input->verdict.reading.time, input->wall_ms));
     // A step back of the date has left its last reading in the future.
-    if (input->verdict.is_stranded) value = last_valid_until(rule, series, series->newest.time).value;
+    if (input->verdict.is_stranded) value = last_valid_value(rule, series, series->newest.time);
     if (!isnan(value) || !before->correction) input->last_value = value;
     bool is_heard = before->verdict.reading.time != input->verdict.reading.time && !isnan(input->verdict.reading.value);
     if (before->is_missing && (!input->is_missing || is_heard) && input->returned_in != (uint32_t)(gaps->looks + 1)) {

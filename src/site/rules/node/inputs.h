@@ -132,8 +132,8 @@ typedef struct sk_watched_input {
     uint64_t corrected_in; // likewise, in which `correction` last changed
     uint64_t correction;   // stands for its offset and scale; 0: it was idle so far
     sk_evidence evidence;  // if its selector looks back
-    uint64_t last_time;    // of its last valid reading, if it looks back, and has a veto or is of a rise
-    bool is_awaited;       // with such a veto: it reports regularly, and its hold is short
+    uint64_t last_time;    // of its last valid reading, if it has a veto and looks back
+    bool is_awaited;       // likewise: it reports regularly, and its hold is short
     bool is_steady;        // likewise: the look-back takes its values as they hold, and it reports only changes
     bool is_cycling;       // likewise: its value changed more than once in its last look-back
     uint32_t returned_in;  // as `read_in`, of the look in which it last came back, or was heard while it was missing

@@ -529,13 +529,26 @@ static void fill_window(sk_rule_values *self, const sk_look *look, const sk_watc
     if (!isnan(value)) sk_ordered_put(&self->flat, series_key(input->key), &alone, sizeof alone);
 }
 
-// Lets the value that the input had at `time` stand for its window. A baseline that had nothing else would show no rise.
-static void prolong(sk_rule_values *self, const sk_look *look, const sk_watched_input *input, double value,
-                    uint64_t time)
+// Returns 0 if there is none.
+static uint64_t last_valid_time(const sk_look *look, const sk_watched_input *input, uint64_t until)
 {
-    sk_input_gap gap = {.lasts_from = time};
-    if (time && input->for_sensors && self->condition->selectors[input->selector].is_of_rise)
-        sk_ordered_put(&self->gapped, gapped_key(input->key, input->selector), &gap, sizeof gap);
+    sk_series_store store;
+    sk_series series;
+    sk_rule_readings room;
+    sk_series_reader reader;
+    sk_sample sample;
+    if (!sk_look_series(look, input, &store, &series)) return 0;
+    sk_series_reader_init(&reader, sk_rule_readings_of(&room, look->rule, &series));
+    return sk_rule_last_valid(&reader, look->rule, until, &sample) ? sample.time : 0;
+}
+
+// Lets the input's last valid value up to `until` stand for its window. A baseline that had nothing else would show no rise.
+static void prolong(sk_rule_values *self, const sk_look *look, const sk_watched_input *input, double value,
+                    uint64_t until)
+{
+    bool keeps_readings = input->for_sensors && self->condition->selectors[input->selector].is_of_rise;
+    sk_input_gap gap = {.lasts_from = keeps_readings ? last_valid_time(look, input, until) : 0};
+    if (gap.lasts_from) sk_ordered_put(&self->gapped, gapped_key(input->key, input->selector), &gap, sizeof gap);
     else fill_window(self, look, input, value);
 }
 
@@ -567,7 +580,8 @@ static void try_levels(sk_rule_values *self, const sk_look *look, const sk_rule 
     if (has_window) self->trials |= SK_TRIAL_LEVELS;
     self->fills_levels |= has_window && sounds;
     if (self->trial != SK_TRIAL_LEVELS) return;
-    if (has_window && !input->verdict.is_bygone) prolong(self, look, input, input->last_value, input->last_time);
+    if (has_window && !input->verdict.is_bygone)
+        prolong(self, look, input, input->last_value, input->wall_ms + SK_PRESENT_SLACK_MS);
     else if (self->known.size == size && sk_gaps_can_fill(&self->gaps, input))
         add_last_value(self, look, input, input->last_value);
 }
