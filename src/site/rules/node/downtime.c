@@ -369,20 +369,30 @@ uint64_t sk_downtime_share_from(const sk_look *look, uint64_t span_ms, const sk_
 
 // ---- Results that rest on an amount (B6 of bridges.h) ----
 
-// For how long a meter's step across a pause would have lasted at its mean flow in the window before. That is the whole
-// pause if it has counted on, and next to nothing if it has stood still or begun anew.
+// A meter's mean use per millisecond in the time before `last`. Not above 0, or NaN: it shows none.
+static double flow_before(sk_series_reader *reader, sk_sample last, uint64_t reach_ms)
+{
+    sk_sample first;
+    if (!sk_series_first_from(reader, sk_minus(last.time, reach_ms), &first)) return 0;
+    return (last.value - first.value) / (double)(last.time - first.time);
+}
+
+// For how long a meter's step across a pause would have lasted at its flow before. That is the whole pause if it has
+// counted on, and next to nothing if it has stood still or begun anew. An earlier outage or restart lowers the window's
+// mean flow, so that of its last part counts if it is higher.
 static uint64_t stepped_ms(const sk_downtime *self, const sk_series *series, int64_t lag_ms, sk_time_period pause)
 {
     sk_series_reader reader;
-    sk_sample first, before, after;
+    sk_sample before, after;
     uint64_t from_ms = shifted(pause.from_ms, -lag_ms);
     sk_series_reader_init(&reader, series);
     if (pause.to_ms > self->end_ms || !sk_series_last_until(&reader, from_ms, &before) ||
-        !sk_series_first_from(&reader, from_ms + 1, &after) ||
-        !sk_series_first_from(&reader, sk_minus(from_ms, self->span_ms), &first))
+        !sk_series_first_from(&reader, from_ms + 1, &after))
         return 0;
-    double ms = (after.value - before.value) / (before.value - first.value) * (double)(before.time - first.time);
-    return after.value > before.value && ms > 0 ? (uint64_t)fmin(ms, (double)(after.time - before.time)) : 0;
+    double mean = flow_before(&reader, before, self->span_ms);
+    double flow = fmax(mean, flow_before(&reader, before, self->span_ms / SK_LOOK_BACK_PARTS));
+    double ms = (after.value - before.value) / flow;
+    return mean > 0 && ms > 0 ? (uint64_t)fmin(ms, (double)(after.time - before.time)) : 0;
 }
 
 // How much of a pause the amount has all the same. An area has a hold that is not declared, which no outage cuts short.
@@ -400,7 +410,9 @@ static uint64_t covered_ms(const sk_downtime *self, const sk_series *series, int
 static uint64_t lacking_ms(const sk_downtime *self, const sk_series *series, const sk_watched_input *input,
                            uint64_t usual_ms, uint64_t patience_ms)
 {
-    bool may_take_share = self->selector->divisor || self->selector->lack || input->gap.counts_from;
+    // A share of a step covers nothing. A rule that protects judges by the whole pause whether it needs the trial.
+    bool takes_whole =
+        self->selector->divisor || self->selector->lack || input->gap.counts_from || sk_rule_protects(self->look->rule);
     int64_t lag_ms = input->lag_ms;
     uint64_t sum_ms = 0, back_ms = self->back_ms;
     for (int i = 0; i < PAUSES_MAX && back_ms; i++) {
@@ -411,12 +423,13 @@ static uint64_t lacking_ms(const sk_downtime *self, const sk_series *series, con
         bool is_left_out = pause.to_ms <= self->end_ms && sk_minus(length_ms, down_ms) <= patience_ms;
         if (sk_minus(self->end_ms, is_left_out ? pause.to_ms : back_ms) >= self->span_ms + sum_ms) break;
         uint64_t lost_ms = sk_rule_later(down_ms, is_left_out ? sk_minus(length_ms, usual_ms) : 0);
-        // Only a window that has the reading before the pause is sure to have what covers it, and a share covers
-        // nothing. A window that grew by more would reach into the outage before, and so on.
+        // Only a window that has the reading before the pause is sure to have what covers it. One that grew by more
+        // would reach into the outage before, and so on.
         uint64_t short_ms = sk_minus(self->end_ms + 1, pause.from_ms + self->span_ms + sum_ms);
         uint64_t uncovered_ms = sk_minus(length_ms, covered_ms(self, series, lag_ms, pause));
         if (is_left_out && is_guessed(self->look, pause.to_ms)) lost_ms = sk_rule_later(lost_ms, short_ms);
-        sum_ms += short_ms && may_take_share ? lost_ms : sk_min(lost_ms, short_ms + uncovered_ms);
+        sum_ms += short_ms && (takes_whole || length_ms >= self->span_ms) ? lost_ms
+                                                                          : sk_min(lost_ms, short_ms + uncovered_ms);
         back_ms = return_before(self->look, pause.from_ms, back_ms);
     }
     return sum_ms;
