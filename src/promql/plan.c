@@ -112,9 +112,8 @@ static sk_promql_operator *plan_binary(sk_evaluation *evaluation, const sk_expr 
 {
     sk_promql_operator *left = sk_promql_plan(evaluation, expr->arguments[0], steps);
     sk_promql_operator *right = sk_promql_plan(evaluation, expr->arguments[1], steps);
-    bool vector_on_left = expr->arguments[0]->type == SK_PROMQL_VECTOR;
+    if (sk_expr_is_join(expr)) return sk_operator_join(left, right, expr);
     bool vector_on_right = expr->arguments[1]->type == SK_PROMQL_VECTOR;
-    if (vector_on_left && vector_on_right) return sk_operator_join(left, right, expr);
     sk_promql_operator *input = vector_on_right ? right : left;
     bool drops = sk_operator_defer_drop(&input);
     sk_promql_operator *self = sk_operator_pointwise(input, expr);

@@ -136,6 +136,12 @@ struct sk_expr {
     sk_label_names included; // those of group_left or group_right
 };
 
+static inline bool sk_expr_is_join(const sk_expr *expr)
+{
+    return expr->kind == SK_EXPR_BINARY && expr->arguments[0]->type == SK_PROMQL_VECTOR &&
+           expr->arguments[1]->type == SK_PROMQL_VECTOR;
+}
+
 // What all texts of one request share.
 typedef struct sk_syntax {
     sk_arena arena;

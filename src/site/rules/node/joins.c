@@ -14,12 +14,6 @@ typedef struct sk_join_source {
 
 // ---- From the joins down to their sources ----
 
-static bool is_join(const sk_expr *expr)
-{
-    return expr->kind == SK_EXPR_BINARY && expr->arguments[0]->type == SK_PROMQL_VECTOR &&
-           expr->arguments[1]->type == SK_PROMQL_VECTOR;
-}
-
 static bool has_labels(const sk_expr *expr)
 {
     return expr->type == SK_PROMQL_VECTOR || expr->type == SK_PROMQL_MATRIX;
@@ -37,7 +31,7 @@ static bool makes_up_labels(const sk_expr *expr)
 // Whether its results keep only the labels that its `by`, `without`, `on` or `ignoring` chooses.
 static bool drops_labels(const sk_expr *expr)
 {
-    if (is_join(expr)) return expr->binary < SK_BINARY_AND && expr->cardinality == SK_ONE_TO_ONE;
+    if (sk_expr_is_join(expr)) return expr->binary < SK_BINARY_AND && expr->cardinality == SK_ONE_TO_ONE;
     if (expr->kind != SK_EXPR_CALL) return false;
     enum sk_function_code code = expr->function->code;
     return sk_function_aggregates(code) && code != SK_FN_TOPK && code != SK_FN_BOTTOMK;
@@ -45,7 +39,7 @@ static bool drops_labels(const sk_expr *expr)
 
 static bool gives_labels(const sk_expr *expr, size_t argument)
 {
-    if (!is_join(expr) || expr->binary == SK_BINARY_OR) return has_labels(expr->arguments[argument]);
+    if (!sk_expr_is_join(expr) || expr->binary == SK_BINARY_OR) return has_labels(expr->arguments[argument]);
     return argument == (expr->cardinality == SK_GROUP_RIGHT);
 }
 
@@ -86,7 +80,7 @@ static void find_sources(sk_join_check *self, const sk_condition *condition, sou
 static void find_joins(sk_join_check *self, const sk_condition *condition, const sk_expr *expr)
 {
     for (size_t i = 0; i < expr->argument_count; i++) find_joins(self, condition, expr->arguments[i]);
-    if (!is_join(expr) || expr->binary == SK_BINARY_OR) return;
+    if (!sk_expr_is_join(expr) || expr->binary == SK_BINARY_OR) return;
     self->joins = sk_realloc(self->joins, (self->count + 1) * sizeof *self->joins);
     self->joins[self->count] = (sk_join){expr, .is_of_inputs = true, .may_be_missing = true};
     for (size_t i = 0; i < 2; i++)

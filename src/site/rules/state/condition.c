@@ -212,11 +212,9 @@ static void collect(sk_condition *self, const sk_expr *expr, sk_condition_select
     if (expr->kind == SK_EXPR_SELECTOR) add_selector(self, expr, role);
     if (expr->kind == SK_EXPR_SUBQUERY) role.extra_reach_ms += (uint64_t)expr->range_ms;
     if (expr->kind == SK_EXPR_CALL) enter_call(self, expr, &role);
-    bool joins = expr->kind == SK_EXPR_BINARY && expr->arguments[0]->type == SK_PROMQL_VECTOR &&
-                 expr->arguments[1]->type == SK_PROMQL_VECTOR;
     for (size_t i = 0; i < expr->argument_count; i++) {
         sk_condition_selector its = role;
-        if (joins) enter_join(self, expr, i == 1, &its);
+        if (sk_expr_is_join(expr)) enter_join(self, expr, i == 1, &its);
         if (expr->arguments[i]->range_ms) {
             its.window_measure =
                 expr->kind == SK_EXPR_CALL ? sk_function_measure(expr->function->code) : SK_MEASURE_TOTAL;
