@@ -41,7 +41,7 @@ int sk_duration_flag(const sk_arguments *arguments, const char *name, uint64_t l
     if (sk_duration_read(text, least_ms, most_ms, ms)) return 0;
     uint64_t found;
     if (!sk_duration_read(text, 0, UINT64_MAX, &found))
-        return sk_cli_usage(arguments->verb, "%s takes a time with its unit, such as 90s, 5m or 8h", name);
+        return sk_cli_usage(arguments->verb, "%s takes " SK_DURATION_FORM, name);
     sk_buffer bound = {0};
     uint64_t bound_ms = found < least_ms ? least_ms : most_ms;
     if (bound_ms) sk_duration_append(&bound, bound_ms);

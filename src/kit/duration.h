@@ -16,6 +16,8 @@ int64_t sk_wall_ms(void); // this machine's clock, since 1970
 // Reads a date in UTC, by a format of strptime, as seconds since 1970. The text may go on behind it.
 bool sk_utc_read(const char *text, const char *format, int64_t *seconds);
 
+#define SK_DURATION_FORM "a time as a whole number with one unit, such as 30s, 90m or 8h"
+
 // A time with its unit, or "0". Other bare numbers are refused: the node would take them for milliseconds, which people
 // seldom mean. Without `text`, `*ms` stays. False: it is no time, or lies outside the bounds.
 bool sk_duration_read(const char *text, uint64_t least_ms, uint64_t most_ms, uint64_t *ms);

@@ -166,7 +166,7 @@ static int shelve(sk_server *server, const sk_arguments *arguments)
     const char *comment = arguments->count > 4 ? list[4] : NULL;
     bool shelves = strcmp(list[3], "0") != 0;
     if (shelves && !list[3][strspn(list[3], "0123456789")]) // the node would take it for milliseconds
-        return sk_cli_usage(arguments->verb, "shelve takes a time with its unit, such as 30m or 8h");
+        return sk_cli_usage(arguments->verb, "shelve takes " SK_DURATION_FORM);
     if (ask_shelve(server, arguments, comment)) return 0;
     if (!sk_output_wants_json(arguments))
         printf("%s%s\n", shelves ? "shelved for " : "not shelved", shelves ? list[3] : "");

@@ -134,7 +134,7 @@ int sk_device_run_switch(sk_device_session *session)
     const char *time = sk_cli_value(arguments, "--for");
     if (sk_device_has_flag(session, "--resume")) return resume(session);
     if (time && !sk_duration_read(time, 1, UINT64_MAX, &(uint64_t){0}))
-        return sk_cli_usage(arguments->verb, "--for takes a time with its unit, such as 30m or 2h");
+        return sk_cli_usage(arguments->verb, "--for takes " SK_DURATION_FORM);
     if (arguments->count != 3 && arguments->count != 4)
         return sk_cli_usage(arguments->verb, "switch takes an id, perhaps one of its switches, and a word such as on");
     sk_arena arena = {0};

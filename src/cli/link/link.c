@@ -177,8 +177,7 @@ static int spell_request(const sk_arguments *arguments, size_t first_choices, sk
         sk_words_add(request, keyword->word);
         if (!keyword->is_time) sk_words_add_list(request, arguments->list + at, (size_t)values);
         else if (!add_time(request, arguments->list[at]))
-            return sk_cli_usage(arguments->verb, "%s takes a time with its unit, such as 500ms, 2s or 30d",
-                                keyword->word);
+            return sk_cli_usage(arguments->verb, "%s takes " SK_DURATION_FORM, keyword->word);
         at += values;
     }
     if (first_choices == SK_LINK_TARGET_COUNT && !strcmp(request->list[3], "stream") && request->count == 5)

@@ -24,7 +24,7 @@ int sk_rule_option_check(const sk_arguments *arguments, const sk_rule_option *op
     bool is_time =
         option->kind == SK_OPTION_TIME || (option->kind == SK_OPTION_TIME_OR_OFF && value && strcmp(value, "off") != 0);
     if (!value || !is_time || sk_duration_read(value, 0, UINT64_MAX, &(uint64_t){0})) return 0;
-    int code = sk_cli_usage(arguments->verb, "%s takes a time with its unit, such as 90s, 5m or 8h%s", option->flag,
+    int code = sk_cli_usage(arguments->verb, "%s takes " SK_DURATION_FORM "%s", option->flag,
                             option->kind == SK_OPTION_TIME ? "" : ", or off");
     return value[strspn(value, "0123456789")] ? SK_EXIT_FAILED : code; // both codes are released
 }
