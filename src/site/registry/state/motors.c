@@ -9,6 +9,8 @@
 #include "site/series/state/series.h"
 #include "site/series/state/wrong_date.h"
 
+#define DOORS "door garage gate"
+
 static sk_appliance appliance_of(const sk_mqtt_change *change, sk_slice id, sk_slice key)
 {
     sk_entity entity;
@@ -45,34 +47,34 @@ bool sk_motor_is_stop(const sk_mqtt_change *change, sk_slice id, sk_slice key, c
            appliance_of(change, id, key).kind == SK_APPLIANCE_MOTOR;
 }
 
-static bool is_valve(sk_slice key, const sk_entity *entity)
+// A profile has no components, so there the last word of the name tells, as in front_gate.
+static bool is_called(sk_slice key, const sk_entity *entity, const char *nouns)
 {
-    sk_slice component = entity->fields[SK_ENTITY_COMPONENT], name = entity->fields[SK_ENTITY_NAME];
-    return sk_text_is_among(component.size ? component : name.size ? name : key, "valve");
+    sk_slice component = entity->fields[SK_ENTITY_COMPONENT], name = entity->fields[SK_ENTITY_NAME], noun = {0};
+    for (sk_slice rest = component.size ? component : name.size ? name : key, part; sk_text_next(&rest, '_', &part);)
+        noun = part;
+    return sk_text_is_among(noun, nouns);
+}
+
+enum sk_door sk_motor_door_of(const sk_keyspace *keyspace, sk_slice id, sk_slice key, const char *word)
+{
+    sk_entity entity;
+    if (!sk_entity_get(keyspace, id, key, &entity) || is_called(key, &entity, "valve damper")) return SK_DOOR_NO;
+    if (sk_appliance_of(key, &entity).kind == SK_APPLIANCE_MOTOR) return SK_DOOR_YES;
+    if (!sk_words_agree(word, "close") && !sk_words_agree(word, "closed")) return SK_DOOR_NO;
+    return is_called(key, &entity, DOORS) ? SK_DOOR_YES : SK_DOOR_MAYBE;
 }
 
 bool sk_motor_word_halts(const sk_keyspace *keyspace, sk_slice id, sk_slice key, const char *word)
 {
-    sk_entity entity;
-    if (!sk_word_stops(word)) return false;
-    return !sk_word_closes(word) || !sk_entity_get(keyspace, id, key, &entity) ||
-           sk_appliance_of(key, &entity).kind != SK_APPLIANCE_MOTOR || is_valve(key, &entity);
-}
-
-bool sk_motor_may_be_door(const sk_keyspace *keyspace, sk_slice id, sk_slice key, const char *word)
-{
-    sk_entity entity;
-    if (!sk_entity_get(keyspace, id, key, &entity) || is_valve(key, &entity)) return false;
-    return sk_appliance_of(key, &entity).kind == SK_APPLIANCE_MOTOR || sk_words_agree(word, "close") ||
-           sk_words_agree(word, "closed");
+    return sk_word_stops(word) && !(sk_word_closes(word) && sk_motor_door_of(keyspace, id, key, word) == SK_DOOR_YES);
 }
 
 bool sk_motor_is_told_once(const sk_mqtt_change *change, sk_slice id, sk_slice key, const sk_device_order *order)
 {
-    sk_entity entity;
-    if (appliance_of(change, id, key).kind != SK_APPLIANCE_MOTOR) return false;
-    sk_entity_get(change->keyspace, id, key, &entity);
-    return !is_valve(key, &entity) || !order->is_wished || !sk_word_stops(order->value);
+    if (change->totals.level < SK_LEVEL_6) return false;
+    if (sk_motor_door_of(change->keyspace, id, key, order->value) == SK_DOOR_YES) return true;
+    return sk_motor_is_one(change, id, key) && !(order->is_wished && sk_word_stops(order->value));
 }
 
 bool sk_motor_opens_door(const sk_mqtt_change *change, sk_slice id, sk_slice key, const char *word)
@@ -81,7 +83,7 @@ bool sk_motor_opens_door(const sk_mqtt_change *change, sk_slice id, sk_slice key
     if (change->totals.level < SK_LEVEL_6 || !sk_entity_get(change->keyspace, id, key, &entity)) return false;
     if (sk_words_agree(word, "unlock") || sk_words_agree(word, "unlocked")) return true;
     return sk_words_agree(word, "open") && (sk_text_is_among(entity.fields[SK_ENTITY_COMPONENT], "lock") ||
-                                            sk_text_is_among(entity.fields[SK_ENTITY_CLASS], "door garage gate"));
+                                            sk_text_is_among(entity.fields[SK_ENTITY_CLASS], DOORS));
 }
 
 static bool has_changed(const sk_mqtt_change *change, sk_slice name, const sk_series *series, uint64_t since_ms)
