@@ -11,7 +11,7 @@
     X(troubles) X(due_ms) X(person_began_ms) X(conflict_ends_ms) X(is_stopped) X(is_restored) \
     X(is_automatic) X(repeats_until_ms) X(is_vetoed) X(hides_stop) X(owes_stop) X(is_ungiven) X(missed_is_late) \
     X(lacks_member) X(repeats_closing) X(is_overridden) X(is_vouched_for) X(is_put_off) X(overslept_ms) \
-    X(latch_is_of_edit) X(has_lost_stop) X(missed_stands_in) X(returned_ms) X(stands_in)
+    X(latch_is_of_edit) X(has_lost_stop) X(missed_stands_in) X(returned_ms) X(stands_in) X(awaits_sight)
 // clang-format on
 #define TROUBLED(trouble, name) SK_DEVICE_IN(TROUBLED, sk_slice_text(sk_output_trouble_name(trouble)), name)
 

@@ -150,15 +150,18 @@ static bool begins(const sk_device_output *output, const wish_news *news, const 
 }
 
 // A cut-out that is resumed stops what was started meanwhile, even if its sensor has died, and whether it says that stop
-// as its first or its safe word. It has no new cause, so an order with a time stands (U7).
+// as its first or its safe word. A stop that is not urgent waits for the sensor to bear it out. Neither has a new cause,
+// so an order with a time stands (U7).
 static bool insists_on_stop(const sk_device_output *output, sk_slice key, const wish_news *news)
 {
-    if (!news->insists || output->person_ends_ms) return false;
+    bool is_borne_out = output->awaits_sight && news->sees_again;
+    if (!(news->insists || is_borne_out) || output->person_ends_ms) return false;
     sk_wish wish = *news->wish;
     sk_wished_word first;
     wish.is_blind = false;
     return sk_wish_word(&wish, key, &first) && first.reason == SK_WISH_HOLDS && sk_word_stops(first.word) &&
-           sk_word_is_urgent(first.severity, first.latches) && sk_words_agree(first.word, output->ruled);
+           (is_borne_out || sk_word_is_urgent(first.severity, first.latches)) &&
+           sk_words_agree(first.word, output->ruled);
 }
 
 // A condition that begins or ends, or a safe word that protects, overrides what a hand has done since, even if the
@@ -296,6 +299,7 @@ static void follow_rules(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_d
     } else if (news->ends_doubt) {
         stop_despite_restore(change, id, key, output, news, &said);
     }
+    output->awaits_sight = (output->awaits_sight || news->insists) && *wanted.blind_rule;
     if (relieves_stand_in(output, &wanted, news, &said)) output->person_ends_ms = change->keyspace->clock_ms;
 }
 
@@ -557,7 +561,7 @@ static void take_order(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_dev
     output->stands_in =
         *wanted.blind_rule && output->person_ends_ms && !output->is_automatic && !sk_word_stops(output->person);
     output->is_passive = !*output->person;
-    output->is_restored = false;
+    output->is_restored = output->awaits_sight = false;
     output->is_stopped = for_ms == SK_OUTPUT_UNTIL_CHANGE && sk_word_stops(output->person);
     output->is_owed = output->write_backs = output->differs_since_ms = output->conflict_ends_ms = 0;
     output->sent_ms = output->person_began_ms = now_ms;
