@@ -20,6 +20,29 @@ static void explain_repair(const sk_device_order *order, sk_buffer *out)
     sk_buffer_append_text(out, ": unplug it, or for a trial run see skein device switch --resume");
 }
 
+static void explain_missed(const sk_device_output *output, const sk_wanted *wanted, sk_buffer *out)
+{
+    if (output->missed_is_late) {
+        sk_buffer_printf(out, "a bridge has brought the order %s, which may be old: order the state that you want",
+                         output->missed);
+    } else if (output->is_vetoed) {
+        sk_buffer_printf(out,
+                         "a program wants it %s, but somebody has stopped it: order that state, or stop it with --for",
+                         output->missed);
+    } else if (wanted->ruled.reason == SK_WISH_LATCHED) {
+        sk_buffer_printf(out, "a program wants it %s, but %s has latched it %s: order the state that you want",
+                         output->missed, output->latch_rule, output->latch);
+    } else if (wanted->ruled.reason == SK_WISH_SAFE && !*output->person) {
+        sk_buffer_printf(out, "it was ordered %s, but the blind rule %s wants it %s: order the state that you want",
+                         output->missed, wanted->rule, wanted->word);
+    } else {
+        sk_buffer_printf(out,
+                         "it was ordered %s, but a repair, a timed start or a safe word has overruled that: "
+                         "order the state that you want",
+                         output->missed);
+    }
+}
+
 void sk_output_explain(const sk_keyspace *keyspace, sk_slice id, sk_slice key, enum sk_output_trouble trouble,
                        sk_buffer *out)
 {
@@ -59,24 +82,11 @@ void sk_output_explain(const sk_keyspace *keyspace, sk_slice id, sk_slice key, e
         sk_buffer_printf(out,
                          "the rule %s cannot switch it, since %s has latched it %s: see skein device switch --resume",
                          wanted.waiting_rule, output.latch_rule, output.latch);
-    } else if (*output.missed && output.missed_is_late && !output.differs_since_ms) {
-        sk_buffer_printf(out, "a bridge has brought the order %s, which may be old: order the state that you want",
-                         output.missed);
-    } else if (*output.missed && output.is_vetoed && !output.differs_since_ms) {
-        sk_buffer_printf(out,
-                         "a program wants it %s, but somebody has stopped it: order that state, or stop it with --for",
-                         output.missed);
-    } else if (*output.missed && wanted.ruled.reason == SK_WISH_LATCHED && !output.differs_since_ms) {
-        sk_buffer_printf(out, "a program wants it %s, but %s has latched it %s: order the state that you want",
-                         output.missed, output.latch_rule, output.latch);
-    } else if (*output.missed && wanted.ruled.reason == SK_WISH_SAFE && !*output.person && !output.differs_since_ms) {
-        sk_buffer_printf(out, "it was ordered %s, but the blind rule %s wants it %s: order the state that you want",
-                         output.missed, wanted.rule, wanted.word);
+    } else if (output.is_put_off && sk_restored_is_held(keyspace)) {
+        sk_buffer_printf(out, "the rule %s wants it %s, but orders wait since a restore: see skein device orders",
+                         wanted.rule, wanted.word);
     } else if (*output.missed && !output.differs_since_ms) {
-        sk_buffer_printf(out,
-                         "it was ordered %s, but a repair, a timed start or a safe word has overruled that: "
-                         "order the state that you want",
-                         output.missed);
+        explain_missed(&output, &wanted, out);
     } else if (sk_output_inherits_against(&output, &wanted.ruled)) {
         sk_buffer_printf(out,
                          "the rule %s wants it %s, but an order from before the upgrade keeps it %s: "

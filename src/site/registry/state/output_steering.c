@@ -509,6 +509,14 @@ static bool misses_command(output_look *look)
     return output->is_owed || (is_kept(look) && (differs(look) || look->wanted.refresh_ms));
 }
 
+// U2. The site's alarm for the restore does not say that a heater runs on, or that a freezer stands.
+static bool waits_for_release(const output_look *look)
+{
+    const sk_device_output *output = look->output;
+    return sk_restored_is_held(look->change->keyspace) && output->is_owed && !*output->person && !look->report.shows &&
+           (look->report.mark || !output->is_passive);
+}
+
 // The device is there, and goes on running against a cut-out or a repair, as with a welded relay.
 static bool ignores_stop(const output_look *look)
 {
@@ -528,6 +536,7 @@ static uint64_t troubles_of(output_look *look)
     bool is_contested = is_grave || (is_cut_out(look) && look->output->write_backs > SK_ORDER_BUDGET);
     bool is_wrong = differs(look) && !has_failed(look) && !sk_output_is_left_running(look->output, ruled);
     is_wrong |= is_contested && !has_come(look, look->output->conflict_ends_ms);
+    is_wrong |= waits_for_release(look);
     // A device that reports nothing cannot differ.
     is_wrong |= !look->report.mark && look->output->is_stopped && look->output->is_passive && !*look->output->person &&
                 *ruled->word && !sk_word_protects(ruled);
@@ -563,7 +572,7 @@ void sk_output_steer(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_devic
     // The order's task comes first, and brings a look. This only lets that one see whether it is late.
     if (look.wanted.has_inputs && look.order.look_ms) (void)has_come(&look, look.order.look_ms + 2 * SETTLE_MS);
     output->lacks_member = lacks_member(&look);
-    output->is_put_off = misses_command(&look);
+    output->is_put_off = misses_command(&look) || waits_for_release(&look);
     output->troubles = troubles_of(&look);
     SK_ASSERT(!output->due_ms || output->due_ms > look.now_ms);
 }
