@@ -9,8 +9,6 @@
 #include "site/series/state/series.h"
 #include "site/series/state/wrong_date.h"
 
-#define DOORS "door garage gate"
-
 static sk_appliance appliance_of(const sk_mqtt_change *change, sk_slice id, sk_slice key)
 {
     sk_entity entity;
@@ -47,22 +45,24 @@ bool sk_motor_is_stop(const sk_mqtt_change *change, sk_slice id, sk_slice key, c
            appliance_of(change, id, key).kind == SK_APPLIANCE_MOTOR;
 }
 
-// A profile has no components, so there the last word of the name tells, as in front_gate.
-static bool is_called(sk_slice key, const sk_entity *entity, const char *nouns)
+// A profile has no components, so there the name tells: by the word valve, or else by its last word.
+static sk_slice noun_of(sk_slice key, const sk_entity *entity)
 {
     sk_slice component = entity->fields[SK_ENTITY_COMPONENT], name = entity->fields[SK_ENTITY_NAME], noun = {0};
-    for (sk_slice rest = component.size ? component : name.size ? name : key, part; sk_text_next(&rest, '_', &part);)
-        noun = part;
-    return sk_text_is_among(noun, nouns);
+    sk_slice rest = component.size ? component : name.size ? name : key;
+    for (sk_slice part; !sk_text_is_among(noun, "valve") && sk_text_next(&rest, '_', &part);) noun = part;
+    return noun;
 }
 
 enum sk_door sk_motor_door_of(const sk_keyspace *keyspace, sk_slice id, sk_slice key, const char *word)
 {
     sk_entity entity;
-    if (!sk_entity_get(keyspace, id, key, &entity) || is_called(key, &entity, "valve damper")) return SK_DOOR_NO;
+    if (!sk_entity_get(keyspace, id, key, &entity)) return SK_DOOR_NO;
+    sk_slice noun = noun_of(key, &entity);
+    if (sk_text_is_among(noun, "valve damper")) return SK_DOOR_NO;
     if (sk_appliance_of(key, &entity).kind == SK_APPLIANCE_MOTOR) return SK_DOOR_YES;
     if (!sk_words_agree(word, "close") && !sk_words_agree(word, "closed")) return SK_DOOR_NO;
-    return is_called(key, &entity, DOORS) ? SK_DOOR_YES : SK_DOOR_MAYBE;
+    return sk_text_is_among(noun, "door gate") ? SK_DOOR_YES : SK_DOOR_MAYBE; // a garage has taps too
 }
 
 bool sk_motor_word_halts(const sk_keyspace *keyspace, sk_slice id, sk_slice key, const char *word)
@@ -83,7 +83,7 @@ bool sk_motor_opens_door(const sk_mqtt_change *change, sk_slice id, sk_slice key
     if (change->totals.level < SK_LEVEL_6 || !sk_entity_get(change->keyspace, id, key, &entity)) return false;
     if (sk_words_agree(word, "unlock") || sk_words_agree(word, "unlocked")) return true;
     return sk_words_agree(word, "open") && (sk_text_is_among(entity.fields[SK_ENTITY_COMPONENT], "lock") ||
-                                            sk_text_is_among(entity.fields[SK_ENTITY_CLASS], DOORS));
+                                            sk_text_is_among(entity.fields[SK_ENTITY_CLASS], "door garage gate"));
 }
 
 static bool has_changed(const sk_mqtt_change *change, sk_slice name, const sk_series *series, uint64_t since_ms)

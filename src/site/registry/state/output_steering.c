@@ -76,11 +76,6 @@ static bool is_siren(const output_look *look)
     return sk_output_is_siren(look->change->keyspace, look->id, look->key);
 }
 
-static enum sk_door door_of(const output_look *look)
-{
-    return sk_motor_door_of(look->change->keyspace, look->id, look->key, look->wanted.word);
-}
-
 // A latch may outlast its cause by days, and by then nobody need be at home.
 static bool opens_without_cause(const output_look *look)
 {
@@ -334,11 +329,12 @@ static bool has_only_old_report(const output_look *look)
 // own to sound. Somebody may stand in a door, and one that rests at its end does not report that it has stopped.
 static bool guards_repairer(const output_look *look)
 {
-    return halts_for_repair(look) && !look->output->is_automatic && !is_siren(look) && door_of(look) != SK_DOOR_YES &&
+    return halts_for_repair(look) && !look->output->is_automatic && !is_siren(look) &&
+           sk_motor_door_of(look->change->keyspace, look->id, look->key, look->wanted.word) == SK_DOOR_NO &&
            !has_only_old_report(look);
 }
 
-// Whether the wanted stop has to last without KEEP. A lesser rule may work a lamp, which restarts whenever it is
+// Whether the wanted stop is repeated without KEEP. A lesser rule may work a lamp, which restarts whenever it is
 // switched on at the wall.
 static bool stop_insists(const output_look *look)
 {
@@ -381,7 +377,7 @@ static bool seems_restarted(const output_look *look)
 static bool repeats_stop(output_look *look)
 {
     sk_device_output *output = look->output;
-    if (!stop_insists(look) || door_of(look) == SK_DOOR_MAYBE || look->report.is_toggle || !differs(look)) return false;
+    if (!stop_insists(look) || look->report.is_toggle || !differs(look)) return false;
     bool is_repair = guards_repairer(look), is_overridden = output->is_overridden && !is_repair;
     bool has_budget = output->write_backs < SK_ORDER_BUDGET || output->differs_since_ms >= output->budget_ends_ms;
     if (seems_restarted(look)) output->returned_ms = 0;
@@ -530,9 +526,7 @@ static uint64_t troubles_of(output_look *look)
 {
     const sk_wished_word *ruled = &look->wanted.ruled;
     const sk_keyspace *keyspace = look->change->keyspace;
-    // What may be a door is not closed again. It may be a valve as well, so the alarm takes the repetition's place.
-    bool is_grave =
-        is_critical(look) || guards_repairer(look) || (stop_insists(look) && door_of(look) == SK_DOOR_MAYBE);
+    bool is_grave = is_critical(look) || guards_repairer(look);
     bool is_contested = is_grave || (is_cut_out(look) && look->output->write_backs > SK_ORDER_BUDGET);
     bool is_wrong = differs(look) && !has_failed(look) && !sk_output_is_left_running(look->output, ruled);
     is_wrong |= is_contested && !has_come(look, look->output->conflict_ends_ms);

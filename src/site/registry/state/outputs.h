@@ -20,8 +20,7 @@
 //   U3  A command that the device has followed is repeated only for a new cause, or because a rule has KEEP. A
 //       critical cut-out's stop that moves no door or blind is also repeated once for each return of the device or the
 //       site. While its condition holds, a switch also gets it within the day's budget, and a set-point as its map says.
-//       The same goes for a person's repair (U7) of anything but a siren, or a door. What may be a door is only told,
-//       and critically.
+//       The same goes for a person's repair (U7) of anything but a siren, or what may be a door.
 //   U4  An output that reports another state than is wanted has an order under way, a trouble or a time for its next
 //       look, unless the site waits since a restore.
 //   U5  Only an *edge* starts what somebody has stopped, or ends another rule's latch. That is a condition which begins
