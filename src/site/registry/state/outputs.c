@@ -149,19 +149,30 @@ static bool begins(const sk_device_output *output, const wish_news *news, const 
     return (news->begins && (news->is_edge || said->is_cut_out)) || (news->is_restated && sk_word_stops(said->word));
 }
 
+// Whether the rule holds, blind or not, and its first word stops.
+static bool holds_stop(sk_wish wish, sk_slice key, sk_wished_word *first)
+{
+    wish.is_blind = false;
+    return sk_wish_word(&wish, key, first) && first->reason == SK_WISH_HOLDS && sk_word_stops(first->word);
+}
+
 // A cut-out that is resumed stops what was started meanwhile, even if its sensor has died, and whether it says that stop
 // as its first or its safe word. A stop that is not urgent waits for the sensor to bear it out. Neither has a new cause,
 // so an order with a time stands (U7).
 static bool insists_on_stop(const sk_device_output *output, sk_slice key, const wish_news *news)
 {
-    bool is_borne_out = output->awaits_sight && news->sees_again;
-    if (!(news->insists || is_borne_out) || output->person_ends_ms) return false;
-    sk_wish wish = *news->wish;
+    bool is_borne_out = news->sees_again && output->awaits_sight == sk_switch_series_hash(news->rule);
     sk_wished_word first;
-    wish.is_blind = false;
-    return sk_wish_word(&wish, key, &first) && first.reason == SK_WISH_HOLDS && sk_word_stops(first.word) &&
+    return (news->insists || is_borne_out) && !output->person_ends_ms && holds_stop(*news->wish, key, &first) &&
            (is_borne_out || sk_word_is_urgent(first.severity, first.latches)) &&
            sk_words_agree(first.word, output->ruled);
+}
+
+static void note_sight(sk_device_output *output, sk_slice key, const wish_news *news)
+{
+    uint64_t rule = sk_switch_series_hash(news->rule);
+    if (news->insists && holds_stop(*news->wish, key, &(sk_wished_word){0})) output->awaits_sight = rule;
+    else if (output->awaits_sight == rule && !(news->wish && news->wish->is_blind)) output->awaits_sight = 0;
 }
 
 // A condition that begins or ends, or a safe word that protects, overrides what a hand has done since, even if the
@@ -299,7 +310,7 @@ static void follow_rules(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_d
     } else if (news->ends_doubt) {
         stop_despite_restore(change, id, key, output, news, &said);
     }
-    output->awaits_sight = (output->awaits_sight || news->insists) && *wanted.blind_rule;
+    note_sight(output, key, news);
     if (relieves_stand_in(output, &wanted, news, &said)) output->person_ends_ms = change->keyspace->clock_ms;
 }
 
