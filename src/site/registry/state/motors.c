@@ -45,34 +45,36 @@ bool sk_motor_is_stop(const sk_mqtt_change *change, sk_slice id, sk_slice key, c
            appliance_of(change, id, key).kind == SK_APPLIANCE_MOTOR;
 }
 
-static bool is_valve(sk_slice key, const sk_entity *entity)
+// A profile has no components, so there the name tells: by the word valve, or else by its last word.
+static sk_slice noun_of(sk_slice key, const sk_entity *entity)
 {
-    sk_slice component = entity->fields[SK_ENTITY_COMPONENT], name = entity->fields[SK_ENTITY_NAME];
-    return sk_text_is_among(component.size ? component : name.size ? name : key, "valve");
+    sk_slice component = entity->fields[SK_ENTITY_COMPONENT], name = entity->fields[SK_ENTITY_NAME], noun = {0};
+    sk_slice rest = component.size ? component : name.size ? name : key;
+    for (sk_slice part; !sk_text_is_among(noun, "valve") && sk_text_next(&rest, '_', &part);) noun = part;
+    return noun;
+}
+
+enum sk_door sk_motor_door_of(const sk_keyspace *keyspace, sk_slice id, sk_slice key, const char *word)
+{
+    sk_entity entity;
+    if (!sk_entity_get(keyspace, id, key, &entity)) return SK_DOOR_NO;
+    sk_slice noun = noun_of(key, &entity);
+    if (sk_text_is_among(noun, "valve damper")) return SK_DOOR_NO;
+    if (sk_appliance_of(key, &entity).kind == SK_APPLIANCE_MOTOR) return SK_DOOR_YES;
+    if (!sk_words_agree(word, "close") && !sk_words_agree(word, "closed")) return SK_DOOR_NO;
+    return sk_text_is_among(noun, "door gate") ? SK_DOOR_YES : SK_DOOR_MAYBE; // a garage has taps too
 }
 
 bool sk_motor_word_halts(const sk_keyspace *keyspace, sk_slice id, sk_slice key, const char *word)
 {
-    sk_entity entity;
-    if (!sk_word_stops(word)) return false;
-    return !sk_word_closes(word) || !sk_entity_get(keyspace, id, key, &entity) ||
-           sk_appliance_of(key, &entity).kind != SK_APPLIANCE_MOTOR || is_valve(key, &entity);
-}
-
-bool sk_motor_may_be_door(const sk_keyspace *keyspace, sk_slice id, sk_slice key, const char *word)
-{
-    sk_entity entity;
-    if (!sk_entity_get(keyspace, id, key, &entity) || is_valve(key, &entity)) return false;
-    return sk_appliance_of(key, &entity).kind == SK_APPLIANCE_MOTOR || sk_words_agree(word, "close") ||
-           sk_words_agree(word, "closed");
+    return sk_word_stops(word) && !(sk_word_closes(word) && sk_motor_door_of(keyspace, id, key, word) == SK_DOOR_YES);
 }
 
 bool sk_motor_is_told_once(const sk_mqtt_change *change, sk_slice id, sk_slice key, const sk_device_order *order)
 {
-    sk_entity entity;
-    if (appliance_of(change, id, key).kind != SK_APPLIANCE_MOTOR) return false;
-    sk_entity_get(change->keyspace, id, key, &entity);
-    return !is_valve(key, &entity) || !order->is_wished || !sk_word_stops(order->value);
+    if (change->totals.level < SK_LEVEL_6) return false;
+    if (sk_motor_door_of(change->keyspace, id, key, order->value) == SK_DOOR_YES) return true;
+    return sk_motor_is_one(change, id, key) && !(order->is_wished && sk_word_stops(order->value));
 }
 
 bool sk_motor_opens_door(const sk_mqtt_change *change, sk_slice id, sk_slice key, const char *word)
