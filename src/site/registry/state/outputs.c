@@ -131,10 +131,12 @@ static void take_cause(sk_device_output *output, const sk_wanted *wanted, bool e
     output->is_passive = output->is_restored = output->is_overridden = false;
 }
 
-// An older release knew no difference between orders. The last one is a rule's if it agrees with the rules.
+// An older release knew no difference between orders. The last one is a rule's if it agrees with the rules. Those speak
+// one by one, so each may change the answer.
 static void inherit_order(sk_mqtt_change *change, sk_slice id, sk_slice key, sk_device_output *output)
 {
     sk_device_order order;
+    if (!output->person_began_ms && sk_words_agree(output->person, output->ruled)) end_person(output);
     if (*output->ruled && sk_order_get(change->keyspace, id, key, &order) && !order.is_wished &&
         sk_order_is_live(&order) && !sk_words_agree(order.value, output->ruled))
         memcpy(output->person, order.value, sizeof output->person);
