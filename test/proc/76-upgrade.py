@@ -5,8 +5,9 @@ upgraded for good. SKEIN_OTHER names a skeind of that release, to save building 
 import os
 import shutil
 import signal
+import subprocess
 
-from harness import SKEIND, RespError, check, expect, figure, run, wait_for
+from harness import SKEIN, SKEIND, RespError, check, expect, figure, run, wait_for
 from mqtt import Brokers, Client
 from nodes import fields, Nodes
 from owners import MEMBERS, Owners
@@ -58,6 +59,8 @@ def old_program_stays_out(site, old):
     os.rename(site.path(4), site.path("kept"))
     site.start(4, "--node", 4, "--peers", site.peers, program=old)
     wait_for("the old program says why it is refused", lambda: "this cluster needs level 6: upgrade it" in site.log(4), 60, 0.1)
+    status = [SKEIN, "status", "--addr", site.address(1)]
+    wait_for("the others say so too", lambda: b"too old" in subprocess.run(status, capture_output=True, timeout=60).stdout, 60, 0.5)
     check(isinstance(site.once(4, "GET", "raft:0"), RespError), "the old program serves")
     site.end(4)
     shutil.rmtree(site.path(4))

@@ -108,9 +108,18 @@ int sk_handshake_judge(const sk_members *members, uint64_t founding, const sk_he
     return 0;
 }
 
-sk_node_id sk_handshake_outdated_node(const sk_peer *peer)
+static sk_node_id refused_node(const sk_peer *peer, const char *reason)
 {
     const char *name = peer && !peer->linked ? strstr(peer->why, "node ") : NULL;
-    if (!name || !strstr(name, " runs on an outdated copy of its disk")) return 0;
-    return (sk_node_id)strtoul(name + strlen("node "), NULL, 10);
+    return name && strstr(name, reason) ? (sk_node_id)strtoul(name + strlen("node "), NULL, 10) : 0;
+}
+
+sk_node_id sk_handshake_outdated_node(const sk_peer *peer)
+{
+    return refused_node(peer, " runs on an outdated copy of its disk");
+}
+
+sk_node_id sk_handshake_node_with_old_program(const sk_peer *peer)
+{
+    return refused_node(peer, " runs a program of level ");
 }

@@ -12,5 +12,6 @@ int sk_handshake_judge(const sk_members *members, uint64_t founding, const sk_he
                        size_t why_size);
 // The node that has been refused as an outdated copy, by either end of the link to `peer`; else 0. A refusal travels as text.
 sk_node_id sk_handshake_outdated_node(const sk_peer *peer);
+sk_node_id sk_handshake_node_with_old_program(const sk_peer *peer); // likewise
 
 #endif

@@ -186,7 +186,9 @@ static const char *remedy_for_absence(const judgement *self, sk_node_id id)
     const sk_members *members = &self->node->members;
     const sk_member_record *member = sk_member_table_find(&members->table, id);
     if (self->node->troubles.address_lost || sk_members_is_retired(members)) return ""; // which have their own
-    sk_node_id image = sk_handshake_outdated_node(sk_members_peer(&self->node->members, id));
+    const sk_peer *peer = sk_members_peer(&self->node->members, id);
+    if (sk_handshake_node_with_old_program(peer) == id) return ". Its program is too old for this site: upgrade it";
+    sk_node_id image = sk_handshake_outdated_node(peer);
     if (!sk_members_reach_majority(members) && image)
         return PRINT(". Node %u runs on an old image of its card. Switch it off, and if no other machine returns, run "
                      "on node %u: "
