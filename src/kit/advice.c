@@ -13,7 +13,7 @@ static const struct translation {
     {"SPACE ALTER", "skein space alter NAME ..."},
     {"SPACE DROP", "skein space remove NAME force"},
     {"NODE LIST", "skein member list --json"},
-    {"NODE LEVEL RAISE", "skein call NODE LEVEL RAISE"},
+    {"NODE LEVEL RAISE", "sudo skein-setup --upgrade (without the package: skein call NODE LEVEL RAISE)"},
     {"NODE LEVEL", "skein call NODE LEVEL"},
     {"RULE DROP", "skein rule remove NAME"},
     {"RULE CREATE", "skein rule add NAME ... --replace"},

@@ -112,7 +112,7 @@ static void errors_have_codes(void **state)
 static void advice_is_for_what_is_advised(void **state)
 {
     assert_string_equal(sk_advice_for("ERR rules need cluster level 3: see NODE LEVEL RAISE"),
-                        "skein call NODE LEVEL RAISE");
+                        "sudo skein-setup --upgrade (without the package: skein call NODE LEVEL RAISE)");
     assert_non_null(
         sk_advice_for("ERR an alarm needs a condition: a comparison, ABOVE, BELOW, OUTSIDE, STILL or IDLE"));
     assert_null(sk_advice_for("ERR SPACE CREATE has failed"));
