@@ -122,7 +122,6 @@ def which_column_is_meant(tool):
     for key, titles, *cells in (("k", "No.,Temp,Remark", "4°C", ""), ("k_record", "Record,Temp", "4°C"),
                                 ("k_temperature", "RH,Air temperature", "4°C"), ("k_temperature", "RH,Temperature °C", "4°C"),
                                 ("k_room_temp", "Room,Temp", "4°C"), ("k_temp_1", "RH 1,Temp 1", "4°C"),
-                                ("k_room_temp", "Room humidity,Air temp", "4°C"),
                                 ("k_power", "K power factor,K power", "40W"), ("k_battery", "Battery voltage,Battery", "80%")):
         stored, said = tool.imported(sheet(titles, *cells), code=1, key=key)
         check(not stored and "has a unit" in said and "say --value-column 2" in said, (titles, stored, said))

@@ -127,8 +127,7 @@ static bool is_named_rather(const sk_sheet *sheet, size_t own, size_t other)
     bool is_text = !sk_column_has_units(&sheet->columns[other]);
     bool is_remark = is_text && !(theirs.is_within && (has_all_words(title, name) || is_upkeep(own_title, name)));
     if (!theirs.has_end || is_remark) return false;
-    // battery_voltage means Voltage and not Battery, and room_temp means Air temp and not Room humidity.
-    if (ours.has_more) return !is_text && !ours.has_end && (theirs.is_within || !ours.is_within);
+    if (ours.has_more) return !is_text && theirs.is_within && !ours.has_end; // battery_voltage means Voltage
     return theirs.has_more || (theirs.is_within && !ours.is_within);
 }
 
