@@ -204,8 +204,11 @@ static void judge_live_input(sk_rule_query *self, sk_look *look, const sk_rule *
     if (selector->is_input && selector->measure != SK_MEASURE_LEVEL && !selector->counts)
         sk_look_at_zeros(look, rule, input, sk_buffer_slice(&self->name), series);
     bool is_out_of_reach = series->newest.time + how.reach_ms <= look->wall_ms && !selector->counts;
+    // The verdict counts a hold from the reading's arrival, and a window from its time. A step of the clock parts them.
+    uint64_t hold_ms = sk_minus(verdict->until_ms, verdict->since_ms);
+    bool holds_in = verdict->holds_on || hold_ms > sk_minus(look->wall_ms, series->newest.time + how.reach_ms);
     bool lacks_samples = verdict->knowledge != SK_KNOWN ||
-                         (is_out_of_reach && (input->for_sensors ? !verdict->holds : !verdict->holds_on));
+                         (is_out_of_reach && (input->for_sensors ? !verdict->holds || !holds_in : !verdict->holds_on));
     input->is_missing = input->is_unknown || (selector->reads_present ? !verdict->holds : lacks_samples);
     if (self->is_woken) return;
     sk_input_follow_sight(&self->values.gaps, look, input, series->newest.time + how.reach_ms);
