@@ -369,11 +369,14 @@ uint64_t sk_downtime_share_from(const sk_look *look, uint64_t span_ms, const sk_
 
 // ---- Results that rest on an amount (B6 of bridges.h) ----
 
-// A meter's mean use per millisecond in the time before `last`. Not above 0, or NaN: it shows none.
+// A meter's mean use per millisecond in the time before `last`, or in its last step if that is longer. Not above 0, or
+// NaN: it shows none.
 static double flow_before(sk_series_reader *reader, sk_sample last, uint64_t reach_ms)
 {
     sk_sample first;
-    if (!sk_series_first_from(reader, sk_minus(last.time, reach_ms), &first)) return 0;
+    if (!sk_series_last_until(reader, sk_minus(last.time, 1), &first) ||
+        !sk_series_first_from(reader, sk_min(first.time, sk_minus(last.time, reach_ms)), &first))
+        return 0;
     return (last.value - first.value) / (double)(last.time - first.time);
 }
 
