@@ -180,8 +180,10 @@ const char *sk_rule_define_again(sk_rule_step *step, sk_rule *rule)
 {
     const char *error = check_new(step, rule, NULL);
     if (!error) error = check_rights(step, rule);
-    if (!error) define(step, rule, NULL, SK_BY_DEFINITION);
-    return error;
+    if (error) return error;
+    define(step, rule, NULL, SK_BY_DEFINITION);
+    sk_rule_note_user(step, rule);
+    return NULL;
 }
 
 // Whoever sets a limit does so for the units that the series have then. Any other change says nothing about those.
