@@ -20,8 +20,8 @@
 //       (state/truth.h). A rule in doubt makes none either if it cannot tell that the result was not given before.
 //       A result *rests* while only missing inputs keep it (G1, G2). When live inputs then give it as they would begin it, and
 //       for as long as FOR, it is renewed, with an edge only if a beginning would make one. The return of an input that
-//       has been missing throughout the rest renews nothing if the value with which it went would give the result too,
-//       since that is the old danger. Nor does a loss.
+//       has been missing throughout the rest renews nothing if it shows the old danger: the result is also given with
+//       the value with which it went, and without any input's rise, or fall, since the rest began. Nor does a loss.
 //       The rest is stored, so it outlasts a leader. The renewal of a rule that only sounds a siren always makes an edge.
 //   G5  An input with old readings (state/stale.h) puts no result in doubt that the other inputs give by themselves.
 //       Nor do such readings hold back the stop of a machine, if its result has outlasted them and another input is fresh.

@@ -97,6 +97,15 @@ void sk_rule_results_wake(const sk_rule_results *results, sk_ordered *moments)
         sk_moments_add_present(moments, at.first);
 }
 
+void sk_rule_results_tell_rests(const sk_rule_results *results, uint64_t group, sk_rule_values *values)
+{
+    const sk_held_result *result;
+    sk_ordered_clear(&values->rests);
+    for (sk_ordered_key at = SK_ORDERED_KEY(group, 0, 0);
+         values->gaps.switches && (result = sk_held_from(results, &at)) && at.first == group; at = sk_ordered_after(at))
+        if (result->rests_ms) sk_rule_values_note_rest(values, sk_buffer_slice(&result->set), result->rests_ms);
+}
+
 void sk_rule_results_follow_input(sk_rule_results *results, const sk_rule_gaps *gaps, bool are_known,
                                   const sk_watched_input *before, const sk_watched_input *input)
 {

@@ -54,7 +54,8 @@ typedef struct sk_rule_results {
     sk_ordered ended;                      // by the first look, with the keys of `held` (unjudged.h)
     // What the trials give (values.h), with the keys of `held`.
     sk_ordered filled, fresh, resumed, recent, unvetoed, present, bridged, heard; // in the evaluation under way
-    sk_ordered undeleted, run_out, levels, unchanged;                             // likewise
+    sk_ordered undeleted, run_out, levels;                                        // likewise
+    sk_ordered unchanged;     // likewise, and each key ends with one of SK_TRIALS_OF_RETURN
     sk_ordered filled_before; // `filled` of each group's last evaluation
     sk_buffer
         by_last_values; // in the evaluation under way, what may begin by G1 of gaps.h: values and sized label sets
@@ -63,6 +64,7 @@ typedef struct sk_rule_results {
 void sk_rule_results_load(sk_rule_results *results, const sk_keyspace *keyspace, uint64_t rule,
                           const sk_label_choice *group, bool start_waits);
 void sk_rule_results_wake(const sk_rule_results *results, sk_ordered *moments); // adds the present of their groups
+void sk_rule_results_tell_rests(const sk_rule_results *results, uint64_t group, sk_rule_values *values); // G4 of gaps.h
 // After each judgement of an input. `are_known`: this is not the first look.
 void sk_rule_results_follow_input(sk_rule_results *results, const sk_rule_gaps *gaps, bool are_known,
                                   const sk_watched_input *before, const sk_watched_input *input);

@@ -12,6 +12,7 @@
 #include "site/rules/state/evidence.h"
 #include "site/rules/state/outdated.h"
 #include "site/rules/state/outranked.h"
+#include "site/rules/state/readings.h"
 #include "site/rules/state/remarks.h"
 #include "site/rules/state/retired.h"
 #include "site/rules/state/room.h"
@@ -361,6 +362,18 @@ bool sk_look_series(const sk_look *look, const sk_watched_input *input, sk_serie
     if (!space || space->closing || sk_space_is_loading(space)) return false;
     sk_space_context(space, 2, &context);
     return sk_machine_series(space->machine, &context, room) && sk_series_get(room, input->key, out);
+}
+
+sk_sample sk_look_last_valid(const sk_look *look, const sk_watched_input *input, uint64_t until)
+{
+    sk_series_store store;
+    sk_series series;
+    sk_rule_readings room;
+    sk_series_reader reader;
+    sk_sample sample, none = {0, NAN};
+    if (!sk_look_series(look, input, &store, &series)) return none;
+    sk_series_reader_init(&reader, sk_rule_readings_of(&room, look->rule, &series));
+    return sk_rule_last_valid(&reader, look->rule, until, &sample) ? sample : none;
 }
 
 bool sk_look_has_room_for_rows(const sk_look *look, const sk_rule *rule)

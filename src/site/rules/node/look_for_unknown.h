@@ -29,6 +29,7 @@ void sk_look_at_zeros(sk_look *look, const sk_rule *rule, sk_watched_input *inpu
 void sk_look_past_input(sk_look *look, sk_watched_input *input); // makes it idle
 // The input's series as it is now, in whatever space. It may borrow `room`. False: it has gone, or its space cannot be read.
 bool sk_look_series(const sk_look *look, const sk_watched_input *input, sk_series_store *room, sk_series *out);
+sk_sample sk_look_last_valid(const sk_look *look, const sk_watched_input *input, uint64_t until); // {0, NaN}: none
 // The reading of an input that counted at `time`. False: its value was not known then.
 bool sk_look_back(sk_look *look, const sk_rule *rule, const sk_watched_input *input, uint64_t time, sk_sample *out);
 bool sk_look_is_barred(const sk_look *look, const sk_watched_input *input); // the rule's user may no longer read it

@@ -440,6 +440,7 @@ static bool open_evaluation(sk_rule_query *self, sk_look *look, const sk_rule *r
     sk_moment moment = {self->comparison.moment.group, .time = time};
     self->values.trial = SK_TRIAL_NONE;
     self->values.has_results = sk_ordered_count(&self->results.held, moment.group) > 0;
+    sk_rule_results_tell_rests(&self->results, moment.group, &self->values);
     sk_rule_values_gather(&self->values, look, rule, moment, self->survey);
     unsigned left = self->values.trials & ~self->tried;
     self->values.trial = (enum sk_values_trial)(left & -left);

@@ -219,7 +219,8 @@ void sk_result_diff_add_tried(sk_result_diff *self, sk_slice set, double value, 
     if (self->values->trial == SK_TRIAL_OUTAGE) sk_ordered_put(&results->heard, key, NULL, 0);
     else if (self->values->trial == SK_TRIAL_RUN_OUT) sk_ordered_put(&results->run_out, key, NULL, 0);
     else if (self->values->trial == SK_TRIAL_LEVELS) sk_ordered_put(&results->levels, key, NULL, 0);
-    else if (self->values->trial == SK_TRIAL_UNCHANGED) sk_ordered_put(&results->unchanged, key, NULL, 0);
+    else if (self->values->trial & SK_TRIALS_OF_RETURN)
+        sk_ordered_put(&results->unchanged, SK_ORDERED_KEY(key.first, key.second, self->values->trial), NULL, 0);
     else if (self->values->trial == SK_TRIAL_FILLED) sk_ordered_put(&results->filled, key, NULL, 0);
     else if (self->values->trial == SK_TRIAL_FRESH) sk_ordered_put(&results->fresh, key, NULL, 0);
     else if (self->values->trial == SK_TRIAL_RECENT) sk_ordered_put(&results->recent, key, NULL, 0);
@@ -418,10 +419,13 @@ static enum sk_truth_cause cause_of_revival(const sk_result_diff *self, const sk
     return only_sounds ? SK_BY_READING : cause_of_beginning(self, result, doubts);
 }
 
-// G4 of gaps.h. A probe that went cool and is back hot shows a new danger, however long it was away.
+// G4 of gaps.h. A probe that was cool and is hot now shows a new danger, whichever input has come back.
 static bool is_by_return(const sk_result_diff *self, const sk_held_result *result, sk_result_doubts doubts)
 {
-    if ((self->trials & SK_TRIAL_UNCHANGED) && !is_among(self, &self->results->unchanged, result)) return false;
+    sk_ordered_key key = sk_held_key(self->moment.group, sk_buffer_slice(&result->name));
+    for (key.third = SK_TRIAL_UNCHANGED; key.third & SK_TRIALS_OF_RETURN; key.third *= 2) {
+        if ((self->trials & key.third) && !sk_ordered_get(&self->results->unchanged, key, NULL, 0)) return false;
+    }
     return doubts.away_since_ms && doubts.away_since_ms <= result->rests_ms;
 }
 

@@ -5,7 +5,6 @@
 #include "promql/number.h"
 #include "redis/keyspace/site_time.h"
 #include "site/rules/node/backlog.h"
-#include "site/rules/state/readings.h"
 #include "site/rules/state/stale.h"
 #include "site/rules/state/starts.h"
 #include "site/series/format/site_scope.h"
@@ -157,7 +156,7 @@ static bool next(sk_promql_source *base, sk_promql_found *out, uint64_t *work)
                 sk_downtime_adjust(downtime, self->survey, out->newest, &out->stored);
         }
         sk_promql_sample flat;
-        if ((self->trial & (SK_TRIAL_DELETED | SK_TRIAL_LEVELS | SK_TRIAL_UNCHANGED)) && out->labels.size &&
+        if ((self->trial & (SK_TRIAL_DELETED | SK_TRIAL_LEVELS | SK_TRIALS_OF_RETURN)) && out->labels.size &&
             !out->stored.lasts_from && sk_ordered_get(&self->flat, series_key(out->stored.key), &flat, sizeof flat))
             out->newest = flat.time;
         out->newest += out->stored.lag_ms;
@@ -529,25 +528,12 @@ static void fill_window(sk_rule_values *self, const sk_look *look, const sk_watc
     if (!isnan(value)) sk_ordered_put(&self->flat, series_key(input->key), &alone, sizeof alone);
 }
 
-// Returns 0 if there is none.
-static uint64_t last_valid_time(const sk_look *look, const sk_watched_input *input, uint64_t until)
-{
-    sk_series_store store;
-    sk_series series;
-    sk_rule_readings room;
-    sk_series_reader reader;
-    sk_sample sample;
-    if (!sk_look_series(look, input, &store, &series)) return 0;
-    sk_series_reader_init(&reader, sk_rule_readings_of(&room, look->rule, &series));
-    return sk_rule_last_valid(&reader, look->rule, until, &sample) ? sample.time : 0;
-}
-
 // Lets the input's last valid value up to `until` stand for its window. A baseline that had nothing else would show no rise.
 static void prolong(sk_rule_values *self, const sk_look *look, const sk_watched_input *input, double value,
                     uint64_t until)
 {
     bool keeps_readings = input->for_sensors && self->condition->selectors[input->selector].is_of_rise;
-    sk_input_gap gap = {.lasts_from = keeps_readings ? last_valid_time(look, input, until) : 0};
+    sk_input_gap gap = {.lasts_from = keeps_readings ? sk_look_last_valid(look, input, until).time : 0};
     if (gap.lasts_from) sk_ordered_put(&self->gapped, gapped_key(input->key, input->selector), &gap, sizeof gap);
     else fill_window(self, look, input, value);
 }
@@ -586,16 +572,34 @@ static void try_levels(sk_rule_values *self, const sk_look *look, const sk_rule 
         add_last_value(self, look, input, input->last_value);
 }
 
-// G4 of gaps.h. No value stands for an amount, so such a window stays as it is.
+void sk_rule_values_note_rest(sk_rule_values *self, sk_slice set, uint64_t since_ms)
+{
+    for (size_t i = 0; i < self->condition->count; i++) {
+        if (sk_condition_may_give(&self->condition->selectors[i], set))
+            sk_ordered_put(&self->rests, doubts_key(self, i, set), &since_ms, sizeof since_ms);
+    }
+}
+
+// G4 of gaps.h. Either LOWER or HIGHER takes back each change towards the danger, and keeps each change away from it. No
+// value stands for an amount, so such a window stays as it is.
 static void try_unchanged(sk_rule_values *self, const sk_look *look, const sk_watched_input *input, size_t size)
 {
-    if (!self->has_results || input->is_idle || input->returned_in != (uint32_t)(self->gaps.looks + 1)) return;
-    self->trials |= SK_TRIAL_UNCHANGED;
-    if (self->trial != SK_TRIAL_UNCHANGED) return;
+    sk_sample then = {input->away_since_ms, input->away_value};
+    uint64_t rests_ms;
+    if (!self->rests.tree.count || input->is_idle ||
+        !sk_ordered_get(&self->rests, doubts_key(self, input->selector, input->labels), &rests_ms, sizeof rests_ms))
+        return;
+    bool is_back = input->returned_in == (uint32_t)(self->gaps.looks + 1);
+    if (is_back) self->trials |= SK_TRIALS_OF_RETURN;
+    if (!(self->trial & SK_TRIALS_OF_RETURN)) return;
+    if (!is_back && (self->trial == SK_TRIAL_UNCHANGED || input->is_missing)) return;
+    if (!is_back) then = sk_look_last_valid(look, input, sk_input_own_time(input, rests_ms));
+    if (self->trial == SK_TRIAL_LOWER && input->last_value <= then.value) return;
+    if (self->trial == SK_TRIAL_HIGHER && input->last_value >= then.value) return;
     bool is_taken = self->known.size > size;
     self->known.size = size;
-    if (is_taken && !isnan(input->away_value)) add_last_value(self, look, input, input->away_value);
-    else if (has_level_window(self, look, input)) prolong(self, look, input, input->away_value, input->away_since_ms);
+    if (is_taken && !isnan(then.value)) add_last_value(self, look, input, then.value);
+    else if (has_level_window(self, look, input)) prolong(self, look, input, then.value, then.time);
 }
 
 static void try_deleted(sk_rule_values *self, const sk_look *look, const sk_watched_input *input, size_t size)
@@ -815,11 +819,11 @@ void sk_rule_values_gather(sk_rule_values *self, sk_look *look, const sk_rule *r
         self->is_abandoned = false;
         take_value(self, look, rule, input, moment.time);
         if (self->gaps.switches) try_value(self, look, input, size);
+        note_resumption(self, input); // before the trials that give the input another gap
         try_stamped(self, look, input, size);
         try_levels(self, look, rule, input, size);
         try_unchanged(self, look, input, size);
         try_deleted(self, look, input, size);
-        note_resumption(self, input);
         note_share(self, look, input);
         try_veto(self, look, rule, input, size);
         try_bridges(self, look, rule, input);
@@ -839,6 +843,7 @@ void sk_rule_values_clear(sk_rule_values *self)
     sk_ordered_clear(&self->gapped);
     sk_ordered_clear(&self->bridged);
     sk_ordered_clear(&self->flat);
+    sk_ordered_clear(&self->rests);
     sk_ordered_clear(&self->common_gaps);
     sk_ordered_clear(&self->meter_bridges);
     sk_buffer_deinit(&self->bridges.presence);

@@ -28,7 +28,10 @@ enum sk_values_trial {
     SK_TRIAL_RUN_OUT = 1024, // a count over an empty window is zero (G3)
     SK_TRIAL_LEVELS = 2048,  // as FILLED, and the window of a missing level has only its last value (G1, G2)
     SK_TRIAL_UNCHANGED = 4096, // each input that is back in this look has the value with which it went (G4)
-    SK_TRIALS_ALL = 8191
+    SK_TRIAL_LOWER = 8192,     // each input behind a resting result has the lower of its values then and now (G4)
+    SK_TRIAL_HIGHER = 16384,   // likewise, the higher
+    SK_TRIALS_OF_RETURN = SK_TRIAL_UNCHANGED | SK_TRIAL_LOWER | SK_TRIAL_HIGHER,
+    SK_TRIALS_ALL = 32767
 };
 
 // Set `condition`, `inputs` and `gaps`, and zero the rest.
@@ -48,6 +51,7 @@ typedef struct sk_rule_values {
 
     sk_buffer known;     // the group's values, by selector
     sk_ordered doubts;   // selector, hash of shared labels: what is wrong with the inputs that have them
+    sk_ordered rests;    // likewise: since when a result of those inputs rests (G4 of gaps.h)
     sk_ordered lags;     // hash of a key: the lag of its input, if that has one (stamping.h)
     sk_ordered gapped;   // hash of a key, selector: the sk_input_gap of its input, if that has one
     sk_ordered bridged;  // hash of a key: the trial bridges all gaps of that series, and these are its sk_pauses
@@ -75,6 +79,7 @@ typedef struct sk_rule_values {
 // Takes the group's values at the moment. `survey` may be NULL for a momentary condition.
 void sk_rule_values_gather(sk_rule_values *values, sk_look *look, const sk_rule *rule, sk_moment moment,
                            sk_input_survey *survey);
+void sk_rule_values_note_rest(sk_rule_values *values, sk_slice set, uint64_t since_ms); // before that
 void sk_rule_values_clear(sk_rule_values *values);
 
 // What is wrong with the inputs behind a result.
