@@ -369,31 +369,30 @@ uint64_t sk_downtime_share_from(const sk_look *look, uint64_t span_ms, const sk_
 
 // ---- Results that rest on an amount (B6 of bridges.h) ----
 
-// A meter's mean use per millisecond in the time before `last`, or in its last step if that is longer. Not above 0, or
-// NaN: it shows none.
+// A meter's mean use per millisecond in the time before `last`. Not above 0, or NaN: it shows none.
 static double flow_before(sk_series_reader *reader, sk_sample last, uint64_t reach_ms)
 {
     sk_sample first;
-    if (!sk_series_last_until(reader, sk_minus(last.time, 1), &first) ||
-        !sk_series_first_from(reader, sk_min(first.time, sk_minus(last.time, reach_ms)), &first))
-        return 0;
+    if (!sk_series_first_from(reader, sk_minus(last.time, reach_ms), &first)) return 0;
     return (last.value - first.value) / (double)(last.time - first.time);
 }
 
 // For how long a meter's step across a pause would have lasted at its flow before. That is the whole pause if it has
 // counted on, and next to nothing if it has stood still or begun anew. An earlier outage or restart lowers the window's
-// mean flow, so that of its last part counts if it is higher.
+// mean flow, so that of its last part, or last step, counts if it is higher. A window with one reading shows no flow.
 static uint64_t stepped_ms(const sk_downtime *self, const sk_series *series, int64_t lag_ms, sk_time_period pause)
 {
     sk_series_reader reader;
-    sk_sample before, after;
+    sk_sample earlier, before, after;
     uint64_t from_ms = shifted(pause.from_ms, -lag_ms);
     sk_series_reader_init(&reader, series);
     if (pause.to_ms > self->end_ms || !sk_series_last_until(&reader, from_ms, &before) ||
-        !sk_series_first_from(&reader, from_ms + 1, &after))
+        !sk_series_first_from(&reader, from_ms + 1, &after) ||
+        !sk_series_last_until(&reader, sk_minus(before.time, 1), &earlier))
         return 0;
     double mean = flow_before(&reader, before, self->span_ms);
-    double flow = fmax(mean, flow_before(&reader, before, self->span_ms / SK_LOOK_BACK_PARTS));
+    uint64_t part_ms = sk_rule_later(self->span_ms / SK_LOOK_BACK_PARTS, before.time - earlier.time);
+    double flow = fmax(mean, flow_before(&reader, before, part_ms));
     double ms = (after.value - before.value) / flow;
     return mean > 0 && ms > 0 ? (uint64_t)fmin(ms, (double)(after.time - before.time)) : 0;
 }
