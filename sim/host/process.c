@@ -373,6 +373,7 @@ static void configure(const sim_computer *computer, sk_node_config *config, uint
     config->tie_break = swarm->preset.failure == SIM_FAILURE_TIE_BREAK;
     config->relay = computer->world->relays >> computer->id & 1;
     config->limits = swarm->limits;
+    if (swarm->seed % 3 == 1) config->log_cache_max = swarm->limits.window_bytes_max / (4 * computer->id);
     config->wal.segment_size = swarm->segment_size;
     config->wal.size_max = swarm->wal_size_max;
     config->wal.block_size = swarm->block_size;

@@ -283,6 +283,7 @@ static void node_config(const daemon_state *daemon, sk_node_config *out)
     sk_address_join(settings->bind, sk_host_client_port(daemon->host), address);
     sk_join_own_address(settings, daemon->identity.node, out->peer_address);
     out->memory_total = sk_host_memory_total();
+    out->log_cache_max = (settings->node_memory_max ? settings->node_memory_max : out->memory_total) / 16;
     long cores = sysconf(_SC_NPROCESSORS_ONLN);
     out->cores = cores > 0 ? (uint32_t)cores : 0;
     snprintf(out->client_address, sizeof out->client_address, "%.63s",

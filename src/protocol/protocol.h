@@ -167,6 +167,7 @@ typedef struct sk_event {
     uint64_t crowded;
     // primary_backup only: the position of a peer's snapshot that is arriving, or on disk and not installed; 0: none.
     uint64_t snapshot_ahead;
+    uint64_t cache_max; // raft only: bytes of applied entries that this space may keep in memory now; 0: no bound
     sk_syncing syncing;
     // Only leaderless replicas look at these.
     uint64_t wall_ms;   // the time of day, since 1970, as this node takes it to be

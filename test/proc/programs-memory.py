@@ -2,13 +2,14 @@
 """A careless program fills all that it may on a small site that is sized as docs/reference/limits.md advises. It is refused, and the site goes on."""
 import itertools
 import re
+from concurrent.futures import ThreadPoolExecutor
 
-from harness import cannot_run, check, figure, memory_kib, RespError, run, SKEIND, wait_for
+from harness import cannot_run, check, expect, figure, memory_kib, RespError, run, SKEIND, wait_for
 from nodes import Nodes, skein
 
 MB = 1 << 20
 MEMORY = 256 * MB
-SIZED = "--node-memory-max", MEMORY, "--log-memory-max", MEMORY // 128
+SIZED = "--node-memory-max", MEMORY, "--password-rounds", 1000, "--request-timeout", "60s"
 
 
 def fill(client):
@@ -19,11 +20,23 @@ def fill(client):
             return check(str(last).startswith("OOM"), last)
 
 
-def main():
-    with open(SKEIND, "rb") as daemon:
-        if re.search(rb"__[atm]san_init", daemon.read()):
-            cannot_run("a sanitizer needs far more memory")
-    with Nodes(1, (*SIZED, "--password-rounds", 1000, "--request-timeout", "60s")) as site:
+def large_writes_at_once():
+    """Each is larger than the share of the log that its database may keep."""
+    def write(number):
+        with site.client(number, 60) as client:
+            client.call("SELECT", 1)
+            return [client.call("DEL", "k" * 3 * MB) for _ in range(6)]
+
+    with Nodes(3, SIZED) as site, ThreadPoolExecutor() as pool:
+        site.call(1, "SPACE", "ALTER", "default", "OPTION", "protect-site", "yes")
+        with site.client(1, 60) as client:
+            for database in range(16):
+                expect(client.pipeline([("SELECT", database), ("SET", "a", 1)]), ["OK", "OK"])
+        expect(list(pool.map(write, [1, 2, 3] * 2)), [[0] * 6] * 6)
+
+
+def a_careless_program():
+    with Nodes(1, SIZED) as site:
         site.pipeline(1, [("SPACE", "ALTER", "default", "OPTION", "protect-site", "yes"), ("RULE", "CREATE", "warm", "WHEN", "air > 30")])
         password = skein("user", "add", "careless", "--program", "p:", "--addr", site.address(1)).split()[0]
 
@@ -47,6 +60,14 @@ def main():
         peak = memory_kib(site.processes[1].pid, "VmHWM") >> 10
         figure("peak MiB of a node with 256", peak)
         check(peak * MB < MEMORY, f"it has taken {peak} MiB")
+
+
+def main():
+    with open(SKEIND, "rb") as daemon:
+        if re.search(rb"__[atm]san_init", daemon.read()):
+            cannot_run("a sanitizer needs far more memory")
+    a_careless_program()
+    large_writes_at_once()
 
 
 run(main)

@@ -395,6 +395,13 @@ static uint64_t crowded_links(const sk_engine *engine)
     return crowded;
 }
 
+// The system space has few entries, and needs no share.
+static uint64_t log_cache_share(const sk_engine *engine)
+{
+    size_t count = engine->all->spaces->count;
+    return engine->env->config.log_cache_max / (count > 1 ? count - 1 : 1);
+}
+
 static void step_once(sk_engine *engine, sk_event *event)
 {
     sk_space *space = &engine->space;
@@ -403,6 +410,7 @@ static void step_once(sk_engine *engine, sk_event *event)
     event->now = engine->env->now;
     if (space->protocol->primary_backup) event->snapshot_ahead = snapshot_ahead(engine);
     sk_risk_tell(engine, &event->syncing);
+    event->cache_max = log_cache_share(engine);
     event->eager = event->now < engine->all->eager_until;
     if (event->kind == SK_EVENT_TICK || event->kind == SK_EVENT_RECORDS) event->crowded = crowded_links(engine);
     if (space->protocol->leaderless) {

@@ -69,6 +69,7 @@ typedef struct sk_node_config {
     size_t turn_work_max;        // units of work for clients' reads in one round (node/client/quota.c)
     size_t clients_memory_max;   // bytes that all clients together may hold here
     uint64_t rules_memory;       // see site/rules/node/budget.h
+    uint64_t log_cache_max;      // applied entries that all raft spaces together keep in memory; 0: no bound
     uint32_t clients_max;
     size_t origin_pending_max; // requests of this node in flight in one space
     size_t origin_bytes_max;

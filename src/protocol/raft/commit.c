@@ -105,7 +105,7 @@ static void applied_more(sk_raft_replica *raft)
 {
     sk_raft_seats_settle(&raft->seats, raft->applied);
     sk_raft_snapshot_want(raft);
-    sk_raft_trim_plan(raft);
+    sk_raft_trim_applied(raft);
     sk_raft_reads_settle(raft);
 }
 

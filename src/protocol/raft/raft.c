@@ -477,11 +477,13 @@ static void step(sk_replica *replica, const sk_event *event, sk_effects *out)
     raft->now = event->now;
     raft->eager = event->eager;
     raft->crowded = event->crowded;
+    raft->cache_max = event->cache_max;
     raft->memory.syncing = event->syncing;
     raft->out = out;
     if (raft->role == SK_RAFT_HALTED) {
         on_event_halted(raft, event);
     } else {
+        sk_raft_trim_to_share(raft);
         on_event(raft, event);
     }
     step_end(raft);

@@ -290,8 +290,9 @@ void sk_raft_snapshot_sent(sk_raft_replica *raft, sk_raft_peer *peer, sk_raft_po
 void sk_raft_snapshot_want(sk_raft_replica *raft); // if the log is long
 void sk_raft_base_show(sk_raft_replica *raft);
 void sk_raft_keep_for_peers(sk_raft_replica *raft); // keeps the log for peers that were sent a snapshot
-void sk_raft_trim_plan(sk_raft_replica *raft);      // sets trim_at, if the window is large
+void sk_raft_trim_applied(sk_raft_replica *raft);   // plans the next trim, if the window is large
 void sk_raft_trim_tick(sk_raft_replica *raft);
+void sk_raft_trim_to_share(sk_raft_replica *raft); // before a step has effects, since they refer to payloads
 
 // ---- recover.c ----
 

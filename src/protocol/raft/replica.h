@@ -218,6 +218,7 @@ typedef struct sk_raft_replica {
     uint64_t base_record; // log.base may be shown once this record is durable
     sk_ns trim_at;        // when the window is next trimmed (snapshot.c); SK_NEVER: it is small
     uint64_t trim_upto;   // applied when that time was set
+    uint64_t cache_max;   // as in the last event
     bool apply_fetching;
     uint64_t wanted_at; // applied when a snapshot was last wanted; 0: not since the last one
     uint32_t submits_pending;

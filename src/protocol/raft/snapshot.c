@@ -169,7 +169,26 @@ static uint64_t had_by_all(const sk_raft_replica *raft)
     return index;
 }
 
-void sk_raft_trim_plan(sk_raft_replica *raft)
+// The node's spaces share its memory. That bounds what is kept, never what is admitted, so large writes still fit.
+static bool exceeds_share(const sk_raft_replica *raft, size_t slack)
+{
+    return raft->cache_max && raft->cache_max < raft->log.bytes_max && raft->log.bytes > raft->cache_max + slack;
+}
+
+// A follower that is being fed keeps what it lacks: its clients may wait for that, and a snapshot would not answer them.
+void sk_raft_trim_to_share(sk_raft_replica *raft)
+{
+    if (!exceeds_share(raft, 0)) return;
+    uint64_t upto = sk_raft_earlier(raft->applied, raft->log.durable);
+    for (size_t i = 0; raft->role == SK_RAFT_LEADER && i < raft->peer_count; i++) {
+        const sk_raft_peer *peer = &raft->peers[i];
+        if (i != raft->self_slot && sk_raft_is_fed(peer) && !peer->seat.witness && peer->linked && !peer->down)
+            upto = sk_raft_earlier(upto, peer->matched);
+    }
+    sk_raft_log_trim(&raft->log, upto, (size_t)raft->cache_max);
+}
+
+static void plan_trim(sk_raft_replica *raft)
 {
     if (raft->trim_at != SK_NEVER || raft->log.bytes <= KEPT_BYTES) return;
     raft->trim_at = raft->now + trim_period;
@@ -182,5 +201,11 @@ void sk_raft_trim_tick(sk_raft_replica *raft)
     if (raft->now < raft->trim_at) return;
     sk_raft_log_trim(&raft->log, sk_raft_earlier(raft->trim_upto, had_by_all(raft)), KEPT_BYTES);
     raft->trim_at = SK_NEVER;
-    sk_raft_trim_plan(raft);
+    plan_trim(raft);
+}
+
+void sk_raft_trim_applied(sk_raft_replica *raft)
+{
+    if (exceeds_share(raft, KEPT_BYTES / 4)) raft->flush = true; // the next step may be seconds away
+    plan_trim(raft);
 }
