@@ -303,7 +303,8 @@ void sk_raft_sync_all(sk_raft_replica *raft)
     for (sk_raft_peer *peer = raft->peers; peer < raft->peers + raft->peer_count; peer++) {
         if (peer->progress != SK_RAFT_REPLICATE || peer->down || peer->matched + 1 == peer->next) continue;
         sk_raft_send(raft, peer->id, &sync, 0, SK_SEND_BULK); // behind the appends
-        peer->sent = raft->now;
+        // Its disk's time counts from now. That of an append does not, or frequent syncs would hide its loss for ever.
+        if (peer->received + 1 >= peer->next) peer->sent = raft->now;
     }
     sk_raft_active(raft);
 }
