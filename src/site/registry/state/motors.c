@@ -45,11 +45,20 @@ bool sk_motor_is_stop(const sk_mqtt_change *change, sk_slice id, sk_slice key, c
            appliance_of(change, id, key).kind == SK_APPLIANCE_MOTOR;
 }
 
-// A profile has no components, so there the name tells: by the word valve, or else by its last word.
+// What an announcement's component or a profile's class says that the entity is. Empty: neither says it.
+static sk_slice stated_noun(const sk_entity *entity)
+{
+    sk_slice component = entity->fields[SK_ENTITY_COMPONENT], class = entity->fields[SK_ENTITY_CLASS];
+    if (component.size) return component;
+    if (sk_text_is_among(class, "door garage gate")) return sk_slice_text("door");
+    return sk_text_is_among(class, "valve damper") ? class : (sk_slice){0};
+}
+
+// Where nothing is stated, the name tells: by the word valve, or else by its last word.
 static sk_slice noun_of(sk_slice key, const sk_entity *entity)
 {
-    sk_slice component = entity->fields[SK_ENTITY_COMPONENT], name = entity->fields[SK_ENTITY_NAME], noun = {0};
-    sk_slice rest = component.size ? component : name.size ? name : key;
+    sk_slice stated = stated_noun(entity), name = entity->fields[SK_ENTITY_NAME], noun = {0};
+    sk_slice rest = stated.size ? stated : name.size ? name : key;
     for (sk_slice part; !sk_text_is_among(noun, "valve") && sk_text_next(&rest, '_', &part);) noun = part;
     return noun;
 }
@@ -63,6 +72,14 @@ enum sk_door sk_motor_door_of(const sk_keyspace *keyspace, sk_slice id, sk_slice
     if (sk_appliance_of(key, &entity).kind == SK_APPLIANCE_MOTOR) return SK_DOOR_YES;
     if (!sk_words_agree(word, "close") && !sk_words_agree(word, "closed")) return SK_DOOR_NO;
     return sk_text_is_among(noun, "door gate") ? SK_DOOR_YES : SK_DOOR_MAYBE; // a garage has taps too
+}
+
+bool sk_motor_door_is_guessed(const sk_keyspace *keyspace, sk_slice id, sk_slice key, const char *word)
+{
+    sk_entity entity;
+    return sk_entity_get(keyspace, id, key, &entity) && !stated_noun(&entity).size &&
+           sk_appliance_of(key, &entity).kind != SK_APPLIANCE_MOTOR &&
+           sk_motor_door_of(keyspace, id, key, word) != SK_DOOR_NO;
 }
 
 bool sk_motor_word_halts(const sk_keyspace *keyspace, sk_slice id, sk_slice key, const char *word)

@@ -14,10 +14,12 @@ bool sk_motor_is_part(const sk_mqtt_change *change, sk_slice id, sk_slice key); 
 
 // No state shows that a motor has stopped, and a repetition would stop its next run. So this word is sent once.
 bool sk_motor_is_stop(const sk_mqtt_change *change, sk_slice id, sk_slice key, const char *word);
-// Whether this word goes to a door, a gate or a blind, in which somebody may stand. MAYBE: it closes something whose name
-// tells neither of a door nor of a valve. At any level.
+// Whether this word goes to a door, a gate or a blind, in which somebody may stand. MAYBE: it closes something whose
+// class and name tell neither of a door nor of a valve. At any level.
 enum sk_door { SK_DOOR_NO, SK_DOOR_MAYBE, SK_DOOR_YES };
 enum sk_door sk_motor_door_of(const sk_keyspace *keyspace, sk_slice id, sk_slice key, const char *word);
+// Whether that answer is other than NO, and rests only on a name. A sluice gate is no door. At any level.
+bool sk_motor_door_is_guessed(const sk_keyspace *keyspace, sk_slice id, sk_slice key, const char *word);
 // As sk_word_stops, but closing what is known to be a door moves it. At any level.
 bool sk_motor_word_halts(const sk_keyspace *keyspace, sk_slice id, sk_slice key, const char *word);
 // A motor that was stopped can look like one that never got its command, so that is sent once, and not while the device

@@ -9,6 +9,7 @@
 #include "redis/arguments.h"
 #include "site/registry/format/wish.h"
 #include "site/registry/state/entities.h"
+#include "site/registry/state/motors.h"
 #include "site/registry/state/switches.h"
 #include "site/registry/state/table.h"
 #include "site/rules/state/narrow_range.h"
@@ -144,7 +145,21 @@ static bool lacks_stop(sk_slice key, const sk_entity *entity)
     return count > 1 && !entity->fields[SK_ENTITY_COMPONENT].size && !sk_text_is_among(name.size ? name : key, "lock");
 }
 
-static void check_stops(remark_list *self, const sk_keyspace *keyspace)
+static void check_door(remark_list *self, const sk_keyspace *keyspace, sk_slice id, sk_slice key, sk_slice value)
+{
+    char word[SK_ORDER_VALUE_SIZE];
+    sk_switch_word(value, word);
+    if (!sk_motor_door_is_guessed(keyspace, id, key, word)) return;
+    bool is_door = sk_motor_door_of(keyspace, id, key, word) == SK_DOOR_YES;
+    sk_buffer_printf(&self->text,
+                     "the switch %.*s is taken for a %s: say `class door` or `class valve` for it in the device's "
+                     "profile",
+                     (int)key.size, (const char *)key.data,
+                     is_door ? "door, and is told to close only once" : "valve, and may be told to close repeatedly");
+    end_remark(self);
+}
+
+static void check_switches(remark_list *self, const sk_keyspace *keyspace)
 {
     sk_slice id = self->rule->texts[SK_RULE_DEVICE], patch;
     if (!sk_device_is_word(id) || !sk_json_read(self->rule->texts[SK_RULE_PATCH_FIRING], &patch) ||
@@ -153,8 +168,9 @@ static void check_stops(remark_list *self, const sk_keyspace *keyspace)
     for (sk_slice name, value; sk_json_next(&patch, &name, &value);) {
         sk_slice key = sk_switch_key(name);
         sk_entity entity;
-        if (!sk_entity_key_is_valid(key) || !sk_entity_get(keyspace, id, key, &entity) || !lacks_stop(key, &entity))
-            continue;
+        if (!sk_entity_key_is_valid(key) || !sk_entity_get(keyspace, id, key, &entity)) continue;
+        check_door(self, keyspace, id, key, value);
+        if (!lacks_stop(key, &entity)) continue;
         sk_buffer_printf(
             &self->text,
             "no word of the switch %.*s is known to stop it, so a start may win over a stop: name its stop "
@@ -227,7 +243,7 @@ void sk_rule_reply_remarks(sk_reply *reply, const sk_keyspace *keyspace, const s
     if (sk_rule_gets_remark_rows(rule)) add_surveyed(&self, keyspace);
     if (rule->watches == SK_RULE_DEVICES && source.size && knows_all) check_kind(&self, keyspace, source);
     if (rule->has_range || self.guarded) check_limits(&self);
-    if (knows_all) check_stops(&self, keyspace);
+    if (knows_all) check_switches(&self, keyspace);
     sk_reply_insert_head(reply, begin, sk_reply_array, self.count);
     sk_buffer_deinit(&self.text);
 }

@@ -10,6 +10,7 @@
 //     t > -15 VALID -60 -20           a limit that no valid reading passes
 //     t > 80 VALID -55 84             a range that hides most of what should trip a cut-out (narrow_range.h)
 //     DESIRE b {"mode":"idle"}        a switch none of whose words is known to stop it
+//     DESIRE g {"gate":"closed"}      a switch that may be a door or a valve
 //
 // The leader's survey finds the first six, as rows REMARK. From level 6 on.
 //
