@@ -423,7 +423,8 @@ static enum sk_truth_cause cause_of_revival(const sk_result_diff *self, const sk
 static bool is_by_return(const sk_result_diff *self, const sk_held_result *result, sk_result_doubts doubts)
 {
     sk_ordered_key key = sk_held_key(self->moment.group, sk_buffer_slice(&result->name));
-    for (key.third = SK_TRIAL_UNCHANGED; key.third & SK_TRIALS_OF_RETURN; key.third *= 2) {
+    for (unsigned left = SK_TRIALS_OF_RETURN; left; left &= left - 1) {
+        key.third = left & -left; // its lowest bit
         if ((self->trials & key.third) && !sk_ordered_get(&self->results->unchanged, key, NULL, 0)) return false;
     }
     return doubts.away_since_ms && doubts.away_since_ms <= result->rests_ms;
