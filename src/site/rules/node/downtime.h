@@ -48,6 +48,11 @@ sk_downtime sk_downtime_of(const sk_look *look, const sk_condition_selector *sel
 bool sk_downtime_is_unmeasured(const sk_look *look);                                   // H4
 bool sk_downtime_has_died(const sk_downtime *downtime, const sk_watched_input *input); // H5
 
+static inline bool sk_downtime_is_weighed(const sk_downtime *downtime)
+{
+    return downtime->back_ms && downtime->selector->lack == SK_LACK_ON_ONE_SIDE;
+}
+
 // H9, for a selector with SK_LACK_ON_ONE_SIDE and an outage. Returns whether the meter is awaited, and adds its pause to
 // `gap`, which begins zeroed. Ask about all meters with `first` zeroed, and then again with the gap that they have given.
 bool sk_downtime_weigh_meter(const sk_downtime *downtime, const sk_watched_input *input, sk_time_period first,

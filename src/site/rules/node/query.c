@@ -6,6 +6,7 @@
 #include "promql/clashes.h"
 #include "promql/number.h"
 #include "site/rules/node/stamping.h"
+#include "site/rules/node/gather.h"
 #include "site/rules/node/input_rows.h"
 #include "site/rules/node/left_alarms.h"
 #include "site/rules/node/meters.h"

@@ -3,6 +3,7 @@
 //
 //     survey.h, inputs.h     which series it reads     moments.h   for which times it must be evaluated
 //     values.h               what an evaluation sees   results.h   what becomes of its results
+//     gather.h               how that is taken from the inputs
 //     gaps.h                 what a rule that switches makes of missing inputs
 //     backlog.h              windows over readings that have come late
 //     upload_search.h        late readings that it has not judged

@@ -3,6 +3,7 @@
 #include "base/hash.h"
 #include "base/numbers.h"
 #include "site/rules/node/backlog.h"
+#include "site/rules/node/gather.h"
 #include "site/rules/node/passed_over.h"
 #include "site/series/format/site_scope.h"
 

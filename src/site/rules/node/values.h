@@ -1,5 +1,6 @@
 // What one evaluation of a query reads. A selector that stands for present values gets them from the rule's inputs, so a
 // value is in the query exactly if the rule counts it as known. Other selectors read their series' history.
+// gather.h fills it in before each evaluation.
 #ifndef SK_SITE_RULES_NODE_VALUES_H
 #define SK_SITE_RULES_NODE_VALUES_H
 
@@ -34,6 +35,11 @@ enum sk_values_trial {
     SK_TRIALS_ALL = 32767
 };
 
+typedef struct sk_known_value {
+    const sk_watched_input *input;
+    sk_promql_sample sample;
+} sk_known_value;
+
 // Set `condition`, `inputs` and `gaps`, and zero the rest.
 typedef struct sk_rule_values {
     sk_promql_source base; // must be the first member
@@ -49,7 +55,7 @@ typedef struct sk_rule_values {
     enum sk_values_trial trial;
     unsigned trials; // a bit for each trial that would change the values
 
-    sk_buffer known;     // the group's values, by selector
+    sk_buffer known;     // the group's sk_known_value, by selector
     sk_ordered doubts;   // selector, hash of shared labels: what is wrong with the inputs that have them
     sk_ordered rests;    // likewise: since when a result of those inputs rests (G4 of gaps.h)
     sk_ordered lags;     // hash of a key: the lag of its input, if that has one (stamping.h)
@@ -72,14 +78,11 @@ typedef struct sk_rule_values {
     bool is_level_6;
     sk_bridges bridges;
     sk_group_reports reports; // a trial has those of the gathering before it
-    sk_ordered common_gaps;   // likewise; the gaps of H9 of downtime.h, by gap_key
-    sk_ordered meter_bridges; // B6 of bridges.h, by meter_key
+    sk_ordered common_gaps;   // likewise; the gaps of H9 of downtime.h, by sk_values_gap_key
+    sk_ordered meter_bridges; // B6 of bridges.h, by sk_values_meter_key
 } sk_rule_values;
 
-// Takes the group's values at the moment. `survey` may be NULL for a momentary condition.
-void sk_rule_values_gather(sk_rule_values *values, sk_look *look, const sk_rule *rule, sk_moment moment,
-                           sk_input_survey *survey);
-void sk_rule_values_note_rest(sk_rule_values *values, sk_slice set, uint64_t since_ms); // before that
+void sk_rule_values_note_rest(sk_rule_values *values, sk_slice set, uint64_t since_ms); // before the gathering
 void sk_rule_values_clear(sk_rule_values *values);
 
 // What is wrong with the inputs behind a result.
@@ -123,5 +126,19 @@ typedef struct sk_result_doubts {
 void sk_rule_values_distrust(sk_rule_values *values, const sk_watched_input *input);
 sk_result_doubts sk_rule_values_doubts(const sk_rule_values *values, sk_slice set);
 bool sk_rule_values_lack_selector(const sk_rule_values *values, sk_slice set); // D6 of deletions.h
+
+// ---- For gather.c ----
+
+void sk_rule_values_init_source(sk_rule_values *values, sk_input_survey *survey); // sets `base`, `survey` and `history`
+void sk_rule_values_add_doubts(sk_rule_values *values, const sk_watched_input *input, sk_result_doubts doubts);
+sk_downtime *sk_rule_values_downtime(const sk_rule_values *values, size_t selector);
+
+// The keys of the maps in sk_rule_values.
+sk_ordered_key sk_values_series_key(sk_slice series);
+sk_ordered_key sk_values_gapped_key(sk_slice series, size_t selector);
+sk_ordered_key sk_values_doubts_key(const sk_rule_values *values, size_t selector, sk_slice set);
+sk_ordered_key sk_values_gap_key(const sk_rule_values *values, const sk_downtime *downtime, sk_slice set,
+                                 bool is_tried);
+sk_ordered_key sk_values_meter_key(const sk_rule_values *values, size_t selector, sk_slice series, sk_slice set);
 
 #endif
