@@ -111,18 +111,17 @@ struct cluster {
     wish wanted;                 // the newest membership
     member nodes[NODES_MAX + 1]; // by id
     sk_mark mark_last;           // given to a directory; 0: directories have no marks, numbers count
-    sk_ns now;
-    sk_ns latency;
+    sk_ns now, latency, jitter;
     sk_prng prng;
     sk_timing timing;
     sk_lease lease;
     sk_limits limits;
+    sk_syncing syncing;
     packet *network;
     size_t packet_count, packet_capacity;
     uint64_t packet_id;
-    bool cut[NODES_MAX + 1][NODES_MAX + 1]; // [from][to]: dropped on delivery
-    uint32_t loss, duplicate;               // per thousand, by run
-    sk_ns jitter;
+    bool cut[NODES_MAX + 1][NODES_MAX + 1];      // [from][to]: dropped on delivery
+    uint32_t loss, duplicate;                    // per thousand, by run
     bool (*filter)(cluster *c, const packet *p); // false: dropped when sent
     void *filter_context;
     bool ordered; // links say that no message waits for its turn
@@ -459,6 +458,7 @@ static void cluster_step(cluster *c, sk_node_id id, sk_event event)
     member *m = cluster_node(c, id);
     if (!m->up) return;
     event.now = cluster_clock(c, m);
+    event.syncing = c->syncing;
     c->steps++;
     sk_effects_reset(&m->effects);
     sk_raft.step(m->replica, &event, &m->effects);
