@@ -52,7 +52,7 @@ typedef struct sk_device_output {
     uint64_t is_ungiven;     // that result began after the restore, so the backup never ordered it
     uint64_t is_vouched_for; // a person has started or resumed it since the last power cut
     uint64_t is_put_off;     // a command is held back (U2, U6)
-    uint64_t awaits_sight;   // a hash of the rule that was restated blindly, whose stop waits until it sees; 1: several
+    uint64_t awaits_sight;   // the bits (wanted.h) of each rule that was restated blindly, whose stop waits for sight
     uint64_t was_switch;
 
     uint64_t series;           // a hash of its series' key; 0: it has no series

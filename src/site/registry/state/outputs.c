@@ -17,8 +17,6 @@
 // It decides outcomes.
 enum { WISH_WORK = 8 };
 
-enum { ANY_RULE = 1 }; // as an output's `awaits_sight`, which is stored
-
 // Why a device's outputs are looked at. Zeroed: no wish has changed.
 typedef struct wish_news {
     sk_slice rule;
@@ -165,22 +163,18 @@ static bool holds_stop(sk_wish wish, sk_slice key, sk_wished_word *first)
 // so an order with a time stands (U7).
 static bool insists_on_stop(const sk_device_output *output, sk_slice key, const wish_news *news)
 {
-    bool is_awaited = output->awaits_sight == sk_switch_series_hash(news->rule) || output->awaits_sight == ANY_RULE;
-    bool is_borne_out = news->sees_again && is_awaited;
+    bool is_borne_out = news->sees_again && !(sk_wish_rule_bits(news->rule) & ~output->awaits_sight);
     sk_wished_word first;
     return (news->insists || is_borne_out) && !output->person_ends_ms && holds_stop(*news->wish, key, &first) &&
            (is_borne_out || sk_word_is_urgent(first.severity, first.latches)) &&
            sk_words_agree(first.word, output->ruled);
 }
 
-// The row has room for one rule's name. With several, a stop too many is safer than a lost one.
 static void note_sight(sk_device_output *output, sk_slice key, const sk_wanted *wanted, const wish_news *news)
 {
-    uint64_t rule = sk_switch_series_hash(news->rule), awaited = output->awaits_sight;
     if (news->insists && holds_stop(*news->wish, key, &(sk_wished_word){0}))
-        output->awaits_sight = awaited && awaited != rule ? ANY_RULE : rule;
-    else if (!*wanted->blind_rule || (awaited == rule && !(news->wish && news->wish->is_blind)))
-        output->awaits_sight = 0;
+        output->awaits_sight |= sk_wish_rule_bits(news->rule);
+    output->awaits_sight &= wanted->blind_bits;
 }
 
 // A condition that begins or ends, or a safe word that protects, overrides what a hand has done since, even if the

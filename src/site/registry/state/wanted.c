@@ -74,6 +74,14 @@ bool sk_wish_word(const sk_wish *wish, sk_slice key, sk_wished_word *out)
 
 // ---- All rules ----
 
+uint64_t sk_wish_rule_bits(sk_slice rule)
+{
+    enum { BITS = 6 };
+    uint64_t hash = sk_switch_series_hash(rule), bits = 0;
+    for (int i = 0; i < BITS; i++, hash <<= 6) bits |= UINT64_C(1) << (hash >> 58);
+    return bits;
+}
+
 static bool beats(const sk_wished_word *one, const sk_wished_word *other)
 {
     if (!one->reason || !other->reason) return one->reason != SK_WISH_NONE;
@@ -181,6 +189,7 @@ sk_wanted sk_output_wanted(const sk_keyspace *keyspace, sk_slice id, sk_slice ke
         wanted.rule_count++;
         take_terms(&wanted, &wish);
         if (wish.is_blind) copy_name(wanted.blind_rule, rule);
+        if (wish.is_blind) wanted.blind_bits |= sk_wish_rule_bits(rule);
         bool opposes_latch = *output->latch && !sk_words_agree(said.word, output->latch);
         bool is_blocked = opposes_latch && sk_latch_outranks(output, said.severity);
         if (opposes_latch && said.reason == SK_WISH_HOLDS) copy_name(wanted.waiting_rule, rule);

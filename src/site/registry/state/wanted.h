@@ -38,6 +38,10 @@ bool sk_word_cuts_out(const char *word, uint64_t severity, bool is_final, uint64
 // Whether a first word that stops goes out where others do not: by a dead sensor, or while a restore holds orders.
 bool sk_word_is_urgent(uint64_t severity, bool latches);
 
+// A set of rules is the union of their bits, as in a Bloom filter. It never lacks a member, and very rarely has one too
+// many. The bits are stored.
+uint64_t sk_wish_rule_bits(sk_slice rule);
+
 // It borrows nothing.
 typedef struct sk_wanted {
     char word[SK_ORDER_VALUE_SIZE];
@@ -45,6 +49,7 @@ typedef struct sk_wanted {
     char rule[SK_WISH_RULE_SIZE];         // whose word that is; without one, any rule of the output
     char blind_rule[SK_WISH_RULE_SIZE];   // empty: no rule is blind
     char waiting_rule[SK_WISH_RULE_SIZE]; // a rule that holds, and that only the latch blocks; may be empty
+    uint64_t blind_bits;                  // the sk_wish_rule_bits of all blind rules
     size_t rule_count;
     // What any of its rules asks for holds for the output.
     bool keeps, has_inputs, needs_device, needs_switch;
