@@ -145,12 +145,19 @@ static bool lacks_stop(sk_slice key, const sk_entity *entity)
     return count > 1 && !entity->fields[SK_ENTITY_COMPONENT].size && !sk_text_is_among(name.size ? name : key, "lock");
 }
 
-static void check_door(remark_list *self, const sk_keyspace *keyspace, sk_slice id, sk_slice key, sk_slice value)
+// Any of the rule's three words may be the one that closes.
+static void check_door(remark_list *self, const sk_keyspace *keyspace, sk_slice id, sk_slice key, sk_slice first)
 {
-    char word[SK_ORDER_VALUE_SIZE];
-    sk_switch_word(value, word);
-    if (!sk_motor_door_is_guessed(keyspace, id, key, word)) return;
-    bool is_door = sk_motor_door_of(keyspace, id, key, word) == SK_DOOR_YES;
+    char words[3][SK_ORDER_VALUE_SIZE] = {};
+    sk_slice patch, safe = self->rule->extras.safe;
+    sk_switch_word(first, words[0]);
+    if (sk_json_read(self->rule->texts[SK_RULE_PATCH_RESOLVED], &patch) && sk_json_member(patch, key).size)
+        sk_switch_word(sk_json_member(patch, key), words[1]);
+    if (safe.size && safe.size < sizeof words[2]) memcpy(words[2], safe.data, safe.size);
+    size_t at = 0, count = sizeof words / sizeof *words;
+    while (at < count && !sk_motor_door_is_guessed(keyspace, id, key, words[at])) at++;
+    if (at == count) return;
+    bool is_door = sk_motor_door_of(keyspace, id, key, words[at]) == SK_DOOR_YES;
     sk_buffer_printf(&self->text,
                      "the switch %.*s is taken for a %s: say `class door` or `class valve` for it in the device's "
                      "profile",
