@@ -15,7 +15,7 @@ typedef struct large_key {
 // What a node's last turn left.
 typedef struct node_memory {
     uint64_t boots; // 0: it does not run
-    uint64_t chunks, asks;
+    uint64_t chunks, asks, walks;
     uint64_t receiving; // the place of the key whose next piece it waits for
     uint64_t repairs;   // that its scrub has seen
     bool may_differ;
@@ -95,25 +95,37 @@ static void note_starts_and_ends(sim_repairs *repairs)
     }
 }
 
+static void note_split(sim_repairs *repairs, uint64_t place)
+{
+    if (!place) return;
+    large_key *key = key_at(repairs, place);
+    key->is_split = key->was_split = true;
+}
+
 static void note_pieces(sim_repairs *repairs, sk_node_id id, const copy *own)
 {
     node_memory *node = &repairs->nodes[id];
+    uint64_t was_receiving = node->receiving;
     if (own->detail.partial_merges != node->chunks) node->receiving = own->state->cut_place;
+    if (own->detail.walks != node->walks) { // the walk began before or after this turn's chunks
+        note_split(repairs, was_receiving);
+        note_split(repairs, node->receiving);
+    }
     for (size_t i = 0; i < repairs->keys.count; i++) {
         uint64_t *whole_at = &((large_key *)sk_ring_at(&repairs->keys, i))->whole_at[id];
         if (*whole_at == UINT64_MAX && own->detail.recorded) *whole_at = own->record;
         if (*whole_at <= own->detail.durable) *whole_at = 0;
     }
     if (node->receiving) {
-        large_key *key = key_at(repairs, node->receiving);
-        key->whole_at[id] = UINT64_MAX; // still to come
+        key_at(repairs, node->receiving)->whole_at[id] = UINT64_MAX; // still to come
         if (!own->detail.catching_up || own->detail.asks != node->asks) {
-            key->is_split = key->was_split = true;
+            note_split(repairs, node->receiving);
             node->receiving = 0;
         }
     }
     node->chunks = own->detail.partial_merges;
     node->asks = own->detail.asks;
+    node->walks = own->detail.walks;
 }
 
 static bool all_agree_on(const sim_world *world, const copy *own, uint64_t place)

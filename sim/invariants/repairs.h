@@ -2,8 +2,8 @@
 // difference needs one of two reasons: a backup was put back, or a key is split.
 //
 // A large key comes in pieces, and no vector or index shows any but the last. The key is *split* from when its transfer
-// breaks off, or its receiver ends before the last piece is on disk, until all running replicas agree on it. A node
-// that starts may bring the difference back.
+// breaks off, or its receiver passes it on between two pieces, or ends before the last piece is on disk, until all
+// running replicas agree on it. A node that starts may bring the difference back.
 //
 // While keys are split, replicas are compared here without them. At other times the scrub must find no difference.
 #ifndef SIM_INVARIANTS_REPAIRS_H

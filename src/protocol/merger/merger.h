@@ -90,7 +90,7 @@ typedef struct sk_merger_answer {
 } sk_merger_answer;
 
 typedef struct sk_merger_counts {
-    uint64_t asks, given_up, full_walks;
+    uint64_t asks, given_up, walks, full_walks;
     uint64_t reports_sent, reports_received, mismatches, closed, lives_restarted;
     struct { // ignored messages or parts of messages, by reason
         uint64_t malformed, not_a_member, not_linked, other_session, held_full, disk_behind;

@@ -171,6 +171,7 @@ bool sk_merger_begin_answer(sk_merger *merger, sk_merger_peer *peer, const sk_me
 void sk_merger_open_walk(sk_merger *merger, sk_merger_peer *peer, const sk_merger_message *message)
 {
     peer->walk = merger->ops->walk_open(merger->machine, message->flag ? NULL : &message->seen);
+    merger->counts.walks++;
     merger->counts.full_walks += merger->ops->walk_full(peer->walk);
 }
 
