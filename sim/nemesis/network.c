@@ -237,7 +237,9 @@ void sim_nemesis_mend_way(sim_nemesis *nemesis, enum sim_fault fault, sk_node_id
     if (fault == SIM_FAULT_NET_BANDWIDTH) way->bandwidth = 0;
     if (fault == SIM_FAULT_NET_CAPACITY) way->capacity = 0;
     if (fault == SIM_FAULT_NET_MTU) way->mtu = 0;
-    if (fault == SIM_FAULT_NET_BY_KIND) way->lost = way->cut_space = 0;
+    if (fault == SIM_FAULT_NET_BY_KIND) way->cut_space = 0;
+    // Healing has ended this loss already, and a later stage may have made the wire deaf (wiring.c).
+    if (fault == SIM_FAULT_NET_BY_KIND && !nemesis->world->healed) way->lost = 0;
     sim_network_way_mended(nemesis->world->network, from, to);
 }
 
