@@ -29,6 +29,7 @@ endif
 if get_option('b_sanitize') != 'none'
     # What is found ends the program: undefined behaviour that is only printed fails no test.
     add_project_arguments('-fno-sanitize-recover=all', language: 'c')
+    add_project_arguments('-DSK_SANITIZED', language: 'c')
     # The checks that sanitizers add make gcc believe in null formats and overlaps.
     add_project_arguments(cc.get_supported_arguments('-Wno-format-truncation', '-Wno-restrict'), language: 'c')
 endif
@@ -283,8 +284,8 @@ foreach kind : ['unit', 'paper', 'script', 'model']
 endforeach
 
 # Loaded in front of libc by script/nemesis: a disk, a clock and a memory that misbehave on command.
-if get_option('b_sanitize') == 'none'
-    shared_library('nemesis-shim', 'test/nemesis/shim.c', name_prefix: '', build_by_default: not plain,
+if not get_option('fuzz')
+    shared_library('nemesis-shim', 'test/nemesis/shim.c', name_prefix: '', build_by_default: not plain, override_options: 'b_sanitize=none',
                    dependencies: [cc.find_library('dl', required: false), threads])
-    shared_library('memory-shim', 'test/nemesis/memory.c', name_prefix: '', build_by_default: not plain)
+    shared_library('memory-shim', 'test/nemesis/memory.c', name_prefix: '', build_by_default: not plain, override_options: 'b_sanitize=none')
 endif

@@ -20,7 +20,7 @@ from typing import Callable
 
 from tools.common import PYTHON, ROOT, in_parallel, read, standard_flag
 
-CLANG_TIDY = "clang-tidy-19"
+CLANG_TIDY = "clang-tidy-22"
 # Debian's eslint. A Node.js from elsewhere does not look for Debian's modules by itself.
 ESLINT = ("env", "NODE_PATH=/usr/share/nodejs", "/usr/bin/eslint", "--format=unix")
 TSC = ("env", "NODE_PATH=/usr/share/nodejs", "/usr/bin/tsc", "--pretty", "false")
@@ -133,6 +133,7 @@ def main() -> int:
         return 64
     paths = [os.path.relpath(path, ROOT) for path in sys.argv[1:]]
     os.chdir(ROOT)
+    os.environ.setdefault("GLIBC_TUNABLES", "glibc.malloc.hugetlb=1:glibc.malloc.top_pad=67108864")  # the analyzer faults in fewer pages
     for path in paths:
         if not os.path.isfile(path):
             print(f"lint: {path} is not a file", file=sys.stderr)

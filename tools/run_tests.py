@@ -4,7 +4,7 @@
     script/test --all       also slow tests, more seeds, models, planted bugs, the nemesis, benchmarks and Node.js clients
     script/test NAME...     tests whose name contains NAME (wal, unit/codec, proc/mqtt); builds only what they need
     script/test --changed   tests of the folders that differ from main, by test/by-folder; --changed=COMMIT compares with that
-    script/test --ci        --all, with script/tidy, script/lint and clang's build beside it, and the quick set in script/bare
+    script/test --ci        --all, with script/tidy, script/lint and the whole debug build beside it, and the quick set in script/bare
     script/test --all --skip-quick    without what the quick set runs in just the same way
     script/test --strict    a test that cannot run fails, as with --all
     script/test --list      list all tests
@@ -158,7 +158,7 @@ def discover(checked):
 def checks_of_ci():
     yield Test("ci/tidy", [], ["script/tidy"], limit_s=3600)
     yield Test("ci/lint", [], ["script/lint"], limit_s=3600)
-    yield Test("ci/clang", [], ["script/build", "clang"], limit_s=3600)
+    yield Test("ci/clang", [], ["script/build", "debug"], builds=True, limit_s=3600)  # also the files that no test needs
 
 
 def is_same_in_all(test):

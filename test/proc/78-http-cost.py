@@ -50,8 +50,8 @@ def h07_vanishing_clients(ground, port):
     wait_for("clients are gone", lambda: metrics(port)["skein_clients"] <= clients)
     grown = memory_kib(pid) - before
     figure("KiB grown by 10,000 abandoned event streams", grown)
-    with open(f"/proc/{pid}/maps") as file:  # the address sanitizer holds on to freed memory, and finds leaks itself
-        check(grown < 2048 or "libasan" in file.read(), f"it grew by {grown} KiB")
+    with open(f"/proc/{pid}/exe", "rb") as file:  # the address sanitizer holds on to freed memory, and finds leaks itself
+        check(grown < 2048 or b"__asan_init" in file.read(), f"it grew by {grown} KiB")
 
 
 def main():

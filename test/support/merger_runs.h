@@ -10,7 +10,7 @@
 
 #include "test/support/crdt_cluster.h"
 
-#ifdef __SANITIZE_ADDRESS__
+#ifdef SK_SANITIZED
 enum { SLOW = 10 };
 #else
 enum { SLOW = 1 };

@@ -178,7 +178,7 @@ static void C08_laws_of_merging(void **state)
     sk_prng prng;
     sk_prng_init(&prng, 8);
     uint64_t triples = getenv("SKEIN_LONG") ? 1000000 : 100000 / TYPES;
-#ifdef __SANITIZE_ADDRESS__
+#ifdef SK_SANITIZED
     triples /= 10;
 #endif
     for (int type = 0; type < TYPES; type++) {
