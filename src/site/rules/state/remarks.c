@@ -146,13 +146,15 @@ static bool lacks_stop(sk_slice key, const sk_entity *entity)
 }
 
 // Any of the rule's three words may be the one that closes.
-static void check_door(remark_list *self, const sk_keyspace *keyspace, sk_slice id, sk_slice key, sk_slice first)
+static void check_door(remark_list *self, const sk_keyspace *keyspace, sk_slice id, sk_slice key,
+                       const sk_slice patches[2])
 {
     char words[3][SK_ORDER_VALUE_SIZE] = {};
-    sk_slice patch, safe = self->rule->extras.safe;
-    sk_switch_word(first, words[0]);
-    if (sk_json_read(self->rule->texts[SK_RULE_PATCH_RESOLVED], &patch) && sk_json_member(patch, key).size)
-        sk_switch_word(sk_json_member(patch, key), words[1]);
+    sk_slice safe = self->rule->extras.safe;
+    for (size_t i = 0; i < 2; i++) {
+        sk_slice value = sk_json_member(patches[i], key);
+        if (value.size) sk_switch_word(value, words[i]);
+    }
     if (safe.size && safe.size < sizeof words[2]) memcpy(words[2], safe.data, safe.size);
     size_t at = 0, count = sizeof words / sizeof *words;
     while (at < count && !sk_motor_door_is_guessed(keyspace, id, key, words[at])) at++;
@@ -166,25 +168,36 @@ static void check_door(remark_list *self, const sk_keyspace *keyspace, sk_slice 
     end_remark(self);
 }
 
+static void check_switch(remark_list *self, const sk_keyspace *keyspace, sk_slice key, const sk_slice patches[2])
+{
+    sk_slice id = self->rule->texts[SK_RULE_DEVICE];
+    sk_entity entity;
+    if (!sk_entity_key_is_valid(key) || !sk_entity_get(keyspace, id, key, &entity)) return;
+    check_door(self, keyspace, id, key, patches);
+    if (!lacks_stop(key, &entity)) return;
+    sk_buffer_printf(&self->text,
+                     "no word of the switch %.*s is known to stop it, so a start may win over a stop: name its stop "
+                     "off in the device's profile, or make the rule that stops it critical",
+                     (int)key.size, (const char *)key.data);
+    end_remark(self);
+}
+
+static sk_slice object_in(sk_slice text)
+{
+    sk_slice value;
+    return sk_json_read(text, &value) && sk_json_type_of(value) == SK_JSON_OBJECT ? value : sk_slice_text("{}");
+}
+
 static void check_switches(remark_list *self, const sk_keyspace *keyspace)
 {
-    sk_slice id = self->rule->texts[SK_RULE_DEVICE], patch;
-    if (!sk_device_is_word(id) || !sk_json_read(self->rule->texts[SK_RULE_PATCH_FIRING], &patch) ||
-        sk_json_type_of(patch) != SK_JSON_OBJECT)
-        return;
-    for (sk_slice name, value; sk_json_next(&patch, &name, &value);) {
-        sk_slice key = sk_switch_key(name);
-        sk_entity entity;
-        if (!sk_entity_key_is_valid(key) || !sk_entity_get(keyspace, id, key, &entity)) continue;
-        check_door(self, keyspace, id, key, value);
-        if (!lacks_stop(key, &entity)) continue;
-        sk_buffer_printf(
-            &self->text,
-            "no word of the switch %.*s is known to stop it, so a start may win over a stop: name its stop "
-            "off in the device's profile, or make the rule that stops it critical",
-            (int)key.size, (const char *)key.data);
-        end_remark(self);
-    }
+    const sk_slice *texts = self->rule->texts;
+    if (!sk_device_is_word(texts[SK_RULE_DEVICE])) return;
+    const sk_slice patches[2] = {object_in(texts[SK_RULE_PATCH_FIRING]), object_in(texts[SK_RULE_PATCH_RESOLVED])};
+    for (size_t i = 0; i < 2; i++)
+        for (sk_slice rest = patches[i], name, value; sk_json_next(&rest, &name, &value);) {
+            sk_slice key = sk_switch_key(name);
+            if (i == 0 || !sk_json_member(patches[0], key).size) check_switch(self, keyspace, key, patches);
+        }
 }
 
 // ---- All remarks ----
