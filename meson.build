@@ -284,8 +284,10 @@ foreach kind : ['unit', 'paper', 'script', 'model']
 endforeach
 
 # Loaded in front of libc by script/nemesis: a disk, a clock and a memory that misbehave on command.
-if not get_option('fuzz')
-    shared_library('nemesis-shim', 'test/nemesis/shim.c', name_prefix: '', build_by_default: not plain, override_options: 'b_sanitize=none',
+if get_option('b_sanitize') != 'none' # only for the compiler's warnings
+    static_library('shims', 'test/nemesis/shim.c', 'test/nemesis/memory.c')
+else
+    shared_library('nemesis-shim', 'test/nemesis/shim.c', name_prefix: '', build_by_default: not plain,
                    dependencies: [cc.find_library('dl', required: false), threads])
-    shared_library('memory-shim', 'test/nemesis/memory.c', name_prefix: '', build_by_default: not plain, override_options: 'b_sanitize=none')
+    shared_library('memory-shim', 'test/nemesis/memory.c', name_prefix: '', build_by_default: not plain)
 endif

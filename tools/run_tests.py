@@ -161,6 +161,12 @@ def checks_of_ci():
     yield Test("ci/clang", [], ["script/build", "debug"], builds=True, limit_s=3600)  # also the files that no test needs
 
 
+def warnings_of_ci():
+    """The tests in C run as clang and the bare root's GCC have built them. This machine's compiler only compiles them."""
+    sources = [name for folder in ("paper", "unit", "script", "fuzz") for name in names(f"{folder}/*.c")]
+    return Test("ci/warnings", [("release", f"../test/{name}.c^") for name in sources], [])  # in ninja, ^ means its object
+
+
 def is_same_in_all(test):
     """Does --all run it as the quick set does? Not if it has sanitizers then, or asks whether it should do more."""
     asks = test.command[0] == PYTHON and "SKEIN_ALL" in read(test.command[1])
@@ -326,7 +332,8 @@ def main():
     try:
         if "--no-build" not in options and not os.environ.get("SKEIN_NO_BOOTSTRAP"):
             subprocess.run(["script/bootstrap", *([] if "--all" in options else ["test"])], check=True)
-        run_all(runner, tests, [] if "--no-build" in options else tests, CLUSTERS_ALL if "--all" in options else CLUSTERS)
+        to_build = tests + [warnings_of_ci()] if "--ci" in options else tests
+        run_all(runner, tests, [] if "--no-build" in options else to_build, CLUSTERS_ALL if "--all" in options else CLUSTERS)
     except subprocess.CalledProcessError:
         print("the build failed\n0 passed, 1 failed")
         return 1

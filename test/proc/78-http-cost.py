@@ -6,7 +6,7 @@ import socket
 import struct
 import time
 
-from harness import check, expect, figure, LONG, memory_kib, Playground, run, wait_for
+from harness import check, expect, figure, is_sanitized, LONG, memory_kib, Playground, run, wait_for
 from web import get, http_port, metrics, request
 
 
@@ -50,8 +50,7 @@ def h07_vanishing_clients(ground, port):
     wait_for("clients are gone", lambda: metrics(port)["skein_clients"] <= clients)
     grown = memory_kib(pid) - before
     figure("KiB grown by 10,000 abandoned event streams", grown)
-    with open(f"/proc/{pid}/exe", "rb") as file:  # the address sanitizer holds on to freed memory, and finds leaks itself
-        check(grown < 2048 or b"__asan_init" in file.read(), f"it grew by {grown} KiB")
+    check(grown < 2048 or is_sanitized(pid), f"it grew by {grown} KiB")
 
 
 def main():

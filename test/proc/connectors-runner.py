@@ -9,7 +9,7 @@ import signal
 import time
 
 from connectors import ADMIN, Machines, children, family
-from harness import LONG, RespError, check, expect, figure, memory_kib, run, wait_for, wakeups
+from harness import LONG, RespError, check, expect, figure, is_sanitized, memory_kib, run, wait_for, wakeups
 from nodes import fields, skein
 
 PASSPHRASE = "correct-horse-battery"
@@ -40,8 +40,7 @@ def costs_nothing_unused(site):
     wait_for("it sleeps", sleeps)
     own = memory_kib(pid, "RssAnon")
     figure("idle_runner_own_kib", own)
-    with open(f"/proc/{pid}/maps") as maps:
-        check(own < 2048 or "asan" in maps.read(), f"it has {own} KiB of its own")
+    check(own < 2048 or is_sanitized(pid), f"it has {own} KiB of its own")
     expect((children(pid), os.listdir(site.path("1.state"))), ([], []))
     check("no connectors" in site.skein("connector", "list") and "CONNECTOR" not in site.skein("status"), "something is listed")
 

@@ -73,6 +73,12 @@ def memory_kib(pid, field="VmRSS"):
         return next(int(line.split()[1]) for line in file if line.startswith(field))
 
 
+def is_sanitized(pid):
+    """The address sanitizer reserves terabytes and holds on to freed memory, and it finds leaks itself."""
+    with open(f"/proc/{pid}/exe", "rb") as file:
+        return b"__asan_init" in file.read()
+
+
 def cpu_seconds(pid):
     """Processor time of all its threads so far."""
     with open(f"/proc/{pid}/stat") as file:

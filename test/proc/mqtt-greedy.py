@@ -13,7 +13,7 @@ import struct
 import sys
 import threading
 
-from harness import check, ConnectionLost, expect, figure, memory_kib, RespError, run, wait_for
+from harness import check, ConnectionLost, expect, figure, is_sanitized, memory_kib, RespError, run, wait_for
 from mqtt import Brokers, Client, Closed, packet, PINGREQ, PINGRESP, PUBACK, PUBREC, sized, SUBACK, SUBSCRIBE, UNSUBACK, UNSUBSCRIBE
 
 MB = 1 << 20
@@ -310,9 +310,8 @@ def try_case(case):
     with Brokers(1, ("--space-memory-max", "64mb", "--clients-memory-max", "64mb", "--clients-max", 20000)) as site:
         site.wait_all_serve()
         pid = site.processes[1].pid
-        with open(f"/proc/{pid}/maps") as maps:
-            if "san.so" not in maps.read():  # a sanitizer reserves terabytes
-                resource.prlimit(pid, resource.RLIMIT_AS, (256 * MB, 256 * MB))
+        if not is_sanitized(pid):
+            resource.prlimit(pid, resource.RLIMIT_AS, (256 * MB, 256 * MB))
         forks = multiprocessing.get_context("fork")
         ready, stop, worst = forks.Event(), forks.Event(), forks.Value("d", 0)
         bystander = forks.Process(target=stand_by, args=(site.mqtt_port(1), pid, ready, stop, worst), daemon=True)

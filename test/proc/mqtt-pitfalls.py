@@ -3,7 +3,7 @@ import resource
 import socket
 import struct
 
-from harness import check, expect, figure, memory_kib, run, wait_for
+from harness import check, expect, figure, is_sanitized, memory_kib, run, wait_for
 from mqtt import Brokers, Client, CONNACK, CONNECT, DISCONNECT, packet, PINGREQ, PUBACK, PUBCOMP, PUBREC, PUBREL, sized, SUBACK, SUBSCRIBE
 
 STORED = {"clean": False, "session": 3600}
@@ -18,9 +18,8 @@ def answer_to(site, data):
 
 def an_idle_connection_is_small(site, count=1500):
     pid = site.processes[1].pid
-    with open(f"/proc/{pid}/maps") as maps:
-        if "asan" in maps.read():  # it holds on to freed memory
-            return
+    if is_sanitized(pid):
+        return
     clients = [site.connect(1, f"first{number}") for number in range(100)]  # what is only needed once
     before = memory_kib(pid, "RssAnon")
     clients += [site.connect(1, f"idle{number}", keep_alive=600) for number in range(count)]

@@ -3,7 +3,7 @@
 import concurrent.futures
 import http.client
 
-from harness import cannot_run, check, expect, memory_kib, run, wait_for
+from harness import cannot_run, check, expect, is_sanitized, memory_kib, run, wait_for
 from nodes import Nodes
 from web import http_port
 
@@ -59,8 +59,7 @@ def memory(site, port):
         answers = set(pool.map(lambda _: ask(port, long), range(24)))
     expect([status for status, _ in answers], [200])
     grown = memory_kib(pid, "VmHWM") - before
-    with open(f"/proc/{pid}/exe", "rb") as file:  # the address sanitizer holds on to freed memory
-        check(grown < 40 * 1024 or b"__asan_init" in file.read(), f"it grew by {grown} KiB")
+    check(grown < 40 * 1024 or is_sanitized(pid), f"it grew by {grown} KiB")
     expect(read(port, query("__name__ = long_v", start=1000, end=20999)), [[({"__name__": "long_v"}, [(i, i % 50) for i in range(1000, 21000)])]])
     status, body = ask(port, long * 4)
     check(status == 400 and b"16 MiB" in body, (status, body[:200]))
