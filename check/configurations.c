@@ -66,8 +66,8 @@ static void grow_slots(sk_configurations *seen)
 static size_t put_words(sk_configurations *seen, const uint64_t *window, uint32_t count, const uint64_t *open)
 {
     size_t more = count + seen->open_words;
-    if (seen->word_count + more > seen->word_capacity) {
-        seen->word_capacity = (seen->word_count + more) * 2;
+    if (seen->word_count + more >= seen->word_capacity) { // also for no words: nothing may be added to NULL
+        seen->word_capacity = (seen->word_count + more + 1) * 2;
         seen->words = sk_realloc(seen->words, seen->word_capacity * sizeof *seen->words);
     }
     size_t at = seen->word_count;

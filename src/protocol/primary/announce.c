@@ -14,7 +14,8 @@ static bool suffices_with(const sk_primary_replica *replica, const sk_primary_pe
 
 void sk_primary_announce(sk_primary_replica *replica)
 {
-    for (sk_primary_peer *peer = replica->peers; peer < replica->peers + replica->peer_count; peer++) {
+    for (size_t i = 0; i < replica->peer_count; i++) {
+        sk_primary_peer *peer = &replica->peers[i];
         uint64_t position = sk_primary_min(peer->progress.awaited, replica->log.durable);
         if (position <= sk_primary_max(replica->commit, peer->progress.told_durable)) continue;
         if (!peer->linked || !suffices_with(replica, peer)) continue;

@@ -173,7 +173,8 @@ static void lead(sk_primary_replica *replica)
     replica->filling = false;
     replica->handover_until = 0;
     // The former primary has been silent since before our claim, and is not given a second timeout.
-    for (sk_primary_peer *peer = replica->peers; peer < replica->peers + replica->peer_count; peer++) {
+    for (size_t i = 0; i < replica->peer_count; i++) {
+        sk_primary_peer *peer = &replica->peers[i];
         if (!peer->progress.report.id && peer->heard) peer->progress.owed_since = peer->heard;
     }
     sk_primary_append(replica, replica->epoch, 0, (sk_slice){0});
