@@ -87,7 +87,7 @@ static void name_bridge(sk_takeover *job, size_t index, sk_slice *remote_id)
     if (gethostname(host, sizeof host - 1)) *host = 0;
     *remote_id = keep_joined(job, sk_slice_text(host), ".", bridge->name);
     sk_mosquitto_item *own = session_of(job, index, keep_joined(job, local_prefix, "", *remote_id));
-    bool goes_on = !bridge->left_out && !bridge->logins[SK_BRIDGE_LOCAL].clean;
+    bool goes_on = own && !bridge->left_out && !bridge->logins[SK_BRIDGE_LOCAL].clean;
     if (own && has_usual_id(bridge, own->name)) *remote_id = sk_text_after(own->name, local_prefix.size);
     else if (!bridge->left_out && !bridge->logins[SK_BRIDGE_REMOTE].clean &&
              bridge->logins[SK_BRIDGE_REMOTE].id.size == 0)
@@ -98,7 +98,7 @@ static void name_bridge(sk_takeover *job, size_t index, sk_slice *remote_id)
     for (size_t i = 0; i < job->items.count; i++) {
         sk_mosquitto_item *item = sk_ring_at(&job->items, i);
         if (owner_of(job, item) != index) continue;
-        item->expiry_s = item == own && goes_on ? SK_MQTT_NEVER : 0;
+        item->expiry_s = goes_on && item == own ? SK_MQTT_NEVER : 0;
         if (item->expiry_s > 0 || item->queued == 0) continue;
         remark_count(job, SK_REMARK_NOT_TAKEN, item->name, "a session with ", item->queued,
                      "queued messages, which no bridge goes on with");

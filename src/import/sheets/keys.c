@@ -265,8 +265,9 @@ static void append_labels(sk_slice given, sk_slice of_row, sk_buffer *out)
     size_t stem = out->size;
     for (label_pair one; sk_labels_next(&of_row, &one.name, &one.value);) sk_buffer_append(&list, &one, sizeof one);
     SK_ASSERT(list.data);
-    label_pair *own = (label_pair *)(void *)list.data, *end = own + list.size / sizeof *own;
-    qsort(own, list.size / sizeof *own, sizeof *own, compare_pairs);
+    size_t count = list.size / sizeof(label_pair);
+    label_pair *own = (label_pair *)(void *)list.data, *end = own + count;
+    qsort(own, count, sizeof *own, compare_pairs);
     for (label_pair one; sk_labels_next(&given, &one.name, &one.value);) {
         while (own < end && compare_pairs(own, &one) <= 0) append_pair(out, out->size == stem, *own++);
         append_pair(out, out->size == stem, one);
