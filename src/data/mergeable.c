@@ -242,6 +242,7 @@ void sk_mergeable_prefetch(sk_mergeable *state, const sk_slice *keys, size_t cou
     sk_slice entries[SK_TREE_TOGETHER];
     size_t size = 0;
     SK_ASSERT(count <= SK_TREE_TOGETHER);
+    if (!count) return;
     for (size_t i = 0; i < count; i++) size += SK_PLACE_SIZE + keys[i].size;
     sk_buffer_clear(&state->entry);
     uint8_t *at = sk_buffer_reserve(&state->entry, size);

@@ -90,6 +90,7 @@ void sk_script_keep_lines(sk_slice text, sk_buffer *out)
 {
     static const char *const nothing[] = {"", ";", "end", "else", "elseif", "until", NULL};
     static const char *const returns[] = {"return", NULL};
+    if (!text.size) return;
     scanning in = {.at = (const char *)text.data, .end = (const char *)text.data + text.size};
     const char *copied = in.at;
     for (sk_slice word = next_token(&in); word.size; word = next_token(&in)) {
