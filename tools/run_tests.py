@@ -324,7 +324,7 @@ def main():
         print("\n".join(test.name + ("" if test.quick else "  (--all)") for test in tests))
         return 0
     os.makedirs(LOGS, exist_ok=True)
-    # The search for uses of a stack frame after its return doubles the time of a test, and is a default from GCC 13 on.
+    # The search for uses of a stack frame after its return doubles the time of a test, and is a default from clang 15 on.
     # Clang 14 guesses wrongly at the size of a loaded library's thread-local data, and then crashes in its search for leaks.
     os.environ.setdefault("ASAN_OPTIONS", f"detect_stack_use_after_return={int(LONG)}:intercept_tls_get_addr=0")
     if "--all" in options:
