@@ -190,7 +190,7 @@ void sk_engine_abort(sk_engine *engine)
 bool sk_engine_is_quiet(const sk_engine *engine)
 {
     if (sk_confirm_is_asking(engine) || (engine->history && engine->history->files.requests)) return false;
-    return !engine->job.writer && !engine->relog && sk_transfers_quiet(engine) && sk_list_empty(&engine->fetches);
+    return !engine->job.writer && !engine->relog && sk_transfers_quiet(engine) && !sk_engine_is_fetching(engine);
 }
 
 void sk_engine_close(sk_engine *engine)

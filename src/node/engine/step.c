@@ -30,6 +30,7 @@ typedef struct held_send {
 typedef struct fetch {
     sk_wal_read read;
     sk_list link;
+    bool is_replay, waits; // see start_replay
 } fetch;
 
 // A submit's request: origin, the low bits of its boot (a peer's earlier life may have submits in flight), number.
@@ -106,6 +107,44 @@ static void on_send(sk_engine *engine, const sk_effect *effect)
     memcpy(held->message, effect->send.message.data, held->size);
 }
 
+enum { REPLAYED_BYTES_MAX = 256 * 1024 }; // in one piece. Small entries take ten times that until they are applied
+
+static fetch *last_fetch(const sk_engine *engine)
+{
+    return sk_list_empty(&engine->fetches) ? NULL : SK_CONTAINER(engine->fetches.previous, fetch, link);
+}
+
+// Only the last can wait, since answers must come in order.
+static void start_waiting_fetch(sk_engine *engine)
+{
+    fetch *one = last_fetch(engine);
+    if (!one || !one->waits) return;
+    one->waits = false;
+    sk_wal_read_start(engine->all->wal, &one->read);
+}
+
+// The log is read faster than it is applied, and would pile up in the backlogs: a node could not start in the memory that
+// it ran in. So it replays one piece at a time, of the space with the lowest id.
+static void start_replay(const sk_engines *engines)
+{
+    sk_engine *first = NULL;
+    for (size_t i = 0; i < engines->spaces->count; i++) {
+        sk_engine *engine = sk_engine_of(engines->spaces->list[i]);
+        const fetch *one = last_fetch(engine);
+        if (engine->space.closing) continue;
+        if (engine->backlog.waiting.count && !engine->backlog.halted && sk_space_replays(&engine->space)) return;
+        if (one && one->is_replay && !one->waits) return;
+        if (one && one->waits && !first) first = engine;
+    }
+    if (first) start_waiting_fetch(first);
+}
+
+bool sk_engine_is_fetching(const sk_engine *engine)
+{
+    const fetch *one = last_fetch(engine);
+    return one && (!one->waits || engine->fetches.next != &one->link);
+}
+
 static void on_fetched(sk_wal_read *read)
 {
     fetch *one = SK_CONTAINER(read, fetch, read);
@@ -116,6 +155,7 @@ static void on_fetched(sk_wal_read *read)
         engine,
         (sk_event){.kind = SK_EVENT_RECORDS,
                    .records = {.from = read->from, .list = read->list, .count = read->count, .error = read->error}});
+    if (one->is_replay) start_replay(engine->all);
     sk_free(one);
 }
 
@@ -123,6 +163,7 @@ static void on_fetch(sk_engine *engine, const sk_effect *effect)
 {
     fetch *one = sk_alloc_zeroed(sizeof *one);
     engine->fetched++;
+    start_waiting_fetch(engine);
     sk_list_push_back(&engine->fetches, &one->link);
     one->read.space = engine->space.id;
     one->read.from = effect->fetch.from;
@@ -132,7 +173,12 @@ static void on_fetch(sk_engine *engine, const sk_effect *effect)
     one->read.bytes_max = bytes > config->limits.message_bytes_max ? bytes : config->limits.message_bytes_max;
     one->read.done = on_fetched;
     one->read.owner = engine;
-    sk_wal_read_start(engine->all->wal, &one->read);
+    one->waits = true;
+    one->is_replay = sk_space_replays(&engine->space) &&
+                     effect->fetch.from == sk_backlog_handed(&engine->backlog, engine->space.applied) + 1;
+    if (one->is_replay && one->read.bytes_max > REPLAYED_BYTES_MAX) one->read.bytes_max = REPLAYED_BYTES_MAX;
+    if (one->is_replay) start_replay(engine->all);
+    else start_waiting_fetch(engine);
 }
 
 static void on_refuse(sk_engine *engine, const sk_effect *effect)
@@ -311,12 +357,16 @@ static bool is_rehearsed(sk_engine *engine)
 void sk_engine_catch_up(sk_engine *engine)
 {
     sk_effect effect;
+    bool replays = sk_space_replays(&engine->space) || last_fetch(engine);
     while (is_rehearsed(engine) &&
            sk_backlog_next(&engine->backlog, engine->space.applied, may_apply(engine), &effect)) {
         sk_envelope envelope;
         apply_or_query(engine, &effect, envelope_of(&effect, &envelope));
         if (effect.kind == SK_EFFECT_APPLY) sk_free((void *)(uintptr_t)effect.apply.payload.data);
     }
+    if (!replays) return;
+    if (!engine->backlog.waiting.count) sk_ring_shrink(&engine->backlog.waiting);
+    start_replay(engine->all);
 }
 
 static void carry_out(sk_engine *engine, const sk_effect *effect, const sk_envelope *envelope)

@@ -9,7 +9,8 @@ enum { SK_ENGINE_LARGE_MIN = 256 * 1024 };
 
 void sk_engine_step_init(sk_engine *engine);
 void sk_engine_step_deinit(sk_engine *engine);
-void sk_engine_catch_up(sk_engine *engine); // applies as much of the backlog as this turn has time for
+void sk_engine_catch_up(sk_engine *engine);          // applies as much of the backlog as this turn has time for
+bool sk_engine_is_fetching(const sk_engine *engine); // the disk has a read of its log
 void sk_engine_durable(sk_engine *engine, uint64_t sequence); // the log is on disk up to here
 // Drops the messages for this peer that wait for the disk: its next link may lead to another process.
 void sk_engine_drop_held(sk_engine *engine, sk_node_id peer);

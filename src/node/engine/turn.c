@@ -118,6 +118,9 @@ static sk_ns deadline(sk_engine *engine)
     sk_ns held = sk_engine_holds_until(engine);
     if (space->scripts.waiting.count && !held && sk_engine_is_settled(engine)) return engine->env->now;
     sk_ns at = sk_earlier(space->protocol->deadline(space->replica), held ? held : SK_NEVER);
+    // Its replay waits for another space's, which may halt or close without a word.
+    if (!sk_list_empty(&engine->fetches) && !sk_engine_is_fetching(engine))
+        at = sk_earlier(at, engine->env->now + SK_S);
     at = sk_earlier(at, sk_pending_deadline(&engine->pending));
     at = sk_earlier(at, sk_space_clock_deadline(&space->clock));
     at = sk_earlier(at, sk_timekeeper_deadline(space));

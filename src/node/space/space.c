@@ -162,6 +162,12 @@ bool sk_space_is_loading(const sk_space *space)
     return space->status.loading || space->diverged || (space->protocol->mergeable && !space->status.seated);
 }
 
+// The end of that log may have been replaced since, by fewer entries of a later epoch.
+bool sk_space_replays(const sk_space *space)
+{
+    return space->applied < space->recovered && space->applied_epoch <= space->recovered_epoch;
+}
+
 void sk_space_follow(sk_space *space, const sk_space_record *record)
 {
     if (!space->protocol->leaderless) return;

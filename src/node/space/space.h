@@ -113,6 +113,7 @@ void sk_space_init(sk_space *space, sk_members *members, uint32_t id, const sk_p
 void sk_space_deinit(sk_space *space);
 void sk_space_rename(sk_space *space, const char *name); // copies it
 bool sk_space_leads(const sk_space *space);
+bool sk_space_replays(const sk_space *space);   // it has not yet applied the log with which this node started
 sk_ns sk_space_patience(const sk_space *space); // what ordering a request may take here, beyond request-timeout
 // Should the next entry be rehearsed before it is applied (redis/keyspace/long_run.h)? `envelope` may be NULL.
 bool sk_space_is_long(const sk_space *space, const sk_envelope *envelope);
