@@ -4,6 +4,7 @@
 #include "base/words.h"
 #include "mqtt/topic.h"
 #include "redis/table.h"
+#include "wire/connectors.h"
 
 bool sk_acl_is_administrator(const sk_user *user)
 {
@@ -14,6 +15,13 @@ bool sk_acl_is_administrator(const sk_user *user)
         if (!sk_acl_check(user, &(sk_key_scope){0}, &(sk_request){.command = &rows[i]}).what) return true;
     }
     return false;
+}
+
+bool sk_acl_is_program(const sk_user *user)
+{
+    return user && !user->unrestricted &&
+           !sk_text_begins(sk_slice_text(user->name), sk_slice_text(SK_CONNECTOR_USER)) &&
+           !sk_acl_is_administrator(user);
 }
 
 bool sk_acl_runs_bridge(const sk_user *user, sk_slice topic)

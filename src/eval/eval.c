@@ -6,6 +6,7 @@
 #include "eval/run.h"
 #include "redis/commit/prepared.h"
 #include "redis/keyspace/admit.h"
+#include "redis/keyspace/ceiling.h"
 #include "redis/keyspace/once.h"
 #include "redis/part.h"
 #include "redis/table.h"
@@ -144,7 +145,8 @@ static void run_once(sk_eval_run *run, sk_transaction *entry, sk_reply *reply)
 {
     sk_once_run once = {.keyspace = run->keyspace, .edit = edit, .owner = run};
     if (!sk_once_begin(&once, &run->setup->context, entry, reply->out)) return;
-    run_one(run, once.command, reply);
+    if (!run->setup->has_ceiling || !sk_ceiling_refuses(run->keyspace, once.command, reply))
+        run_one(run, once.command, reply);
     if (!run->cancelled) sk_once_end(&once, reply->out);
 }
 

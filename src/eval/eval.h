@@ -56,6 +56,7 @@ typedef struct sk_eval_setup {
     bool (*allows)(void *owner, const sk_request *call, sk_reply *refusal);
     const void *users; // for parts: sk_spaces.eval_users, or NULL if there are none
     bool may_lose;     // the space may lose acknowledged writes
+    bool has_ceiling;  // the space has one, and the user is a program (redis/keyspace/ceiling.h)
     bool is_throttled; // its user has wasted too much time (node/space/runaways.h)
 } sk_eval_setup;
 

@@ -5,6 +5,7 @@
 #include "base/alloc.h"
 #include "base/version.h"
 #include "eval/routed_script.h"
+#include "redis/keyspace/ceiling.h"
 #include "redis/keyspace/eviction.h"
 #include "redis/commit/prepared.h"
 #include "redis/family/generic.h"
@@ -293,7 +294,9 @@ static void run_call(sk_eval_run *run, const sk_command *row, size_t argc, const
         sk_reply_error(&reply, SK_ERR_FOREIGN_KEY);
     else if (run->read_only && !(row->flags & SK_COMMAND_READ))
         sk_reply_error(&reply, "ERR Write commands are not allowed from read-only scripts.");
-    else sk_eval_command(run, row, sk_buffer_slice(&run->scratch), &reply);
+    else if (!run->setup->has_ceiling || run->admitted ||
+             !sk_ceiling_refuses(run->keyspace, sk_buffer_slice(&run->scratch), &reply))
+        sk_eval_command(run, row, sk_buffer_slice(&run->scratch), &reply);
     sk_eval_check_limits(run, 0);
 }
 
@@ -411,6 +414,15 @@ static bool has_crowded_out_readings(const sk_keyspace *keyspace, uint64_t bytes
     return bytes > bytes_before + allowed && !sk_eviction_is_on(keyspace) && sk_keyspace_is_crowded(keyspace, 0);
 }
 
+enum { WORKERS_BYTES = 512 * 1024 };
+
+// Likewise above a ceiling, where a leak may begin each of its scripts with a DEL. Workers get some room beyond it.
+static bool has_leaked(const sk_keyspace *keyspace, uint64_t programs_before)
+{
+    uint64_t ceiling = sk_ceiling_of(keyspace);
+    return programs_before > ceiling + ceiling / 64 + WORKERS_BYTES && sk_ceiling_bytes(keyspace) > programs_before;
+}
+
 bool sk_eval_script(sk_eval_run *run, const sk_request *request, sk_script_run *script, uint32_t flags, sk_reply *reply)
 {
     sk_script_engine *engine = obey_flags(run, request, flags, reply) ? sk_eval_engine(run, reply) : NULL;
@@ -419,6 +431,7 @@ bool sk_eval_script(sk_eval_run *run, const sk_request *request, sk_script_run *
     script->resp = reply->resp;
     script->world = sk_eval_world(run);
     uint64_t steps = 0, bytes_before = sk_keyspace_bytes(run->keyspace);
+    uint64_t programs_before = run->setup->has_ceiling ? sk_ceiling_bytes(run->keyspace) : 0;
     size_t before = reply->out->size;
     // A text of the default space may be dropped while a long run pauses.
     sk_slice borrowed = script->text;
@@ -437,6 +450,8 @@ bool sk_eval_script(sk_eval_run *run, const sk_request *request, sk_script_run *
     } else if (has_crowded_out_readings(run->keyspace, bytes_before)) {
         sk_eval_cancel(run, sk_slice_text("-OOM the script would take room that is kept for sensors: nothing was done; "
                                           "delete keys, or raise the space's memory-max\r\n"));
+    } else if (programs_before && has_leaked(run->keyspace, programs_before)) {
+        sk_eval_cancel(run, sk_slice_text("-" SK_ERR_CEILING "\r\n"));
     } else if (sk_is_locked_reply(result)) { // its node would run it again
         reply->out->size = before;
         sk_reply_error(reply, "ERR the script ran, but returned an error that is reserved for locked keys");

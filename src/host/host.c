@@ -9,6 +9,7 @@
 #include "host/clock.h"
 #include "host/handle.h"
 #include "host/loop.h"
+#include "host/memory.h"
 #include "host/mqtt_ports.h"
 #include "net/socket.h"
 #include "host/state.h"
@@ -192,6 +193,11 @@ static size_t face_memory_rss(sk_node_host *interface)
     return sk_memory_rss();
 }
 
+static uint64_t face_memory_free(sk_node_host *interface)
+{
+    return sk_host_memory_free("/proc", "/sys/fs/cgroup");
+}
+
 static sk_cpu_time face_cpu_time(sk_node_host *interface)
 {
     return sk_cpu_clock_read(&host_of(interface)->cpu); // a script with long strings asks every few steps
@@ -248,6 +254,7 @@ static const sk_node_host_ops host_ops = {
     .folders_stamp = face_folders_stamp,
     .file_size = face_file_size,
     .memory_rss = face_memory_rss,
+    .memory_free = face_memory_free,
     .cpu_time = face_cpu_time,
     .metrics = face_metrics,
     .open_packer = face_open_packer,

@@ -1,9 +1,11 @@
 #include "host/memory.h"
 
+#include <fcntl.h>
 #include <limits.h>
 #include <link.h>
 #include <stdbool.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/resource.h>
@@ -28,34 +30,89 @@ void sk_host_own_memory(void)
     SK_ASSERT(error == 0);
 }
 
+enum { TEXT_MAX = 4096 }; // of the start of a file
+
+// It begins with a newline, so that each line does. There is nothing more if the file cannot be read.
+static void read_text(const char *folder, const char *name, char text[static TEXT_MAX])
+{
+    char path[PATH_MAX];
+    int size = snprintf(path, sizeof path, "%s/%s", folder, name);
+    int fd = size > 0 && (size_t)size < sizeof path ? open(path, O_RDONLY | O_CLOEXEC) : -1;
+    ssize_t got = fd < 0 ? 0 : read(fd, text + 1, TEXT_MAX - 2);
+    if (fd >= 0) close(fd);
+    text[0] = '\n';
+    text[got > 0 ? got + 1 : 1] = 0;
+}
+
+static uint64_t number_after(const char *text, const char *label, uint64_t otherwise)
+{
+    const char *at = strstr(text, label);
+    if (!at) return otherwise;
+    char *end;
+    uint64_t value = strtoull(at + strlen(label), &end, 10);
+    return end == at + strlen(label) ? otherwise : value;
+}
+
 // A file that holds one number. UINT64_MAX: there is none, or it says "max".
-static uint64_t number_in(const char *path)
+static uint64_t number_in(const char *folder, const char *name)
 {
-    unsigned long long value = 0;
-    FILE *file = fopen(path, "re");
-    bool found = file && fscanf(file, "%llu", &value) == 1;
-    if (file) fclose(file);
-    return found ? value : UINT64_MAX;
+    char text[TEXT_MAX];
+    read_text(folder, name, text);
+    return number_after(text, "\n", UINT64_MAX);
 }
 
-// The limit of a cgroup and of all above it. `group`: its path below `root`.
-static uint64_t least_of_groups(const char *root, const char *group, const char *name)
+// The least over a process's cgroups.
+typedef struct group_room {
+    bool is_wanted;              // else only `limit` is found
+    uint64_t limit;              // of memory
+    uint64_t memory, swap, both; // what is left. Version 1 limits swap only together with memory
+} group_room;
+
+static uint64_t left_of(uint64_t limit, const char *folder, const char *usage, uint64_t cache)
 {
-    uint64_t least = UINT64_MAX;
+    uint64_t used = limit == UINT64_MAX ? UINT64_MAX : number_in(folder, usage);
+    return used == UINT64_MAX ? UINT64_MAX : sk_minus(limit, sk_minus(used, cache));
+}
+
+// Above memory.high a process is all but stopped. Version 1 writes a huge number for no limit.
+static void look_at_group(const char *folder, bool is_old, group_room *room)
+{
+    uint64_t limit = is_old ? number_in(folder, "memory.limit_in_bytes")
+                            : sk_min(number_in(folder, "memory.max"), number_in(folder, "memory.high"));
+    room->limit = sk_min(room->limit, limit);
+    if (!room->is_wanted) return;
+    if (!is_old && room->swap)
+        room->swap =
+            sk_min(room->swap, left_of(number_in(folder, "memory.swap.max"), folder, "memory.swap.current", 0));
+    if (limit > UINT64_MAX / 4) return;
+    char stat[TEXT_MAX];
+    read_text(folder, "memory.stat", stat);
+    uint64_t cache = number_after(stat, is_old ? "\ntotal_active_file " : "\nactive_file ", UINT64_MAX);
+    if (cache == UINT64_MAX) return;
+    cache += number_after(stat, is_old ? "\ntotal_inactive_file " : "\ninactive_file ", 0) +
+             number_after(stat, "\nslab_reclaimable ", 0);
+    room->memory =
+        sk_min(room->memory, left_of(limit, folder, is_old ? "memory.usage_in_bytes" : "memory.current", cache));
+    if (is_old && room->swap)
+        room->both = sk_min(room->both, left_of(number_in(folder, "memory.memsw.limit_in_bytes"), folder,
+                                                "memory.memsw.usage_in_bytes", cache));
+}
+
+// A cgroup and all above it. `group`: its path below the mount.
+static void look_at_groups(const char *mount, const char *group, bool is_old, group_room *room)
+{
     for (const char *end = strchr(group, 0); end; end = memrchr(group, '/', (size_t)(end - group))) {
-        char path[PATH_MAX];
-        int size = snprintf(path, sizeof path, "%s%.*s/%s", root, (int)(end - group), group, name);
-        if (size > 0 && (size_t)size < sizeof path) least = sk_min(least, number_in(path));
+        char folder[PATH_MAX];
+        int size =
+            snprintf(folder, sizeof folder, "%s%s%.*s", mount, is_old ? "/memory" : "", (int)(end - group), group);
+        if (size > 0 && (size_t)size < sizeof folder) look_at_group(folder, is_old, room);
     }
-    return least;
 }
 
-// A line is "number:controllers:path", and the path may hold colons too. Above memory.high a process is all but stopped.
-uint64_t sk_host_cgroup_memory(const char *list, const char *mount)
+// A line is "number:controllers:path", and the path may hold colons too.
+static void look_at_list(const char *list, const char *mount, group_room *room)
 {
-    uint64_t least = UINT64_MAX;
-    char line[PATH_MAX], old_mount[256];
-    snprintf(old_mount, sizeof old_mount, "%s/memory", mount);
+    char line[PATH_MAX];
     FILE *file = fopen(list, "re");
     while (file && fgets(line, sizeof line, file)) {
         line[strcspn(line, "\n")] = 0;
@@ -63,17 +120,44 @@ uint64_t sk_host_cgroup_memory(const char *list, const char *mount)
         (void)strsep(&group, ":");
         char *controllers = strsep(&group, ":");
         if (!group) continue;
-        if (!*controllers) {
-            least = sk_min(least, least_of_groups(mount, group, "memory.max"));
-            least = sk_min(least, least_of_groups(mount, group, "memory.high"));
-        }
+        if (!*controllers) look_at_groups(mount, group, false, room);
         for (const char *name; (name = strsep(&controllers, ","));) {
-            if (!strcmp(name, "memory"))
-                least = sk_min(least, least_of_groups(old_mount, group, "memory.limit_in_bytes"));
+            if (!strcmp(name, "memory")) look_at_groups(mount, group, true, room);
         }
     }
     if (file) fclose(file);
-    return least;
+}
+
+uint64_t sk_host_cgroup_memory(const char *list, const char *mount)
+{
+    group_room room = {.limit = UINT64_MAX};
+    look_at_list(list, mount, &room);
+    return room.limit;
+}
+
+static uint64_t left_of_resource(int resource, const char *proc, const char *label)
+{
+    struct rlimit limit;
+    char status[TEXT_MAX];
+    if (getrlimit(resource, &limit) || limit.rlim_cur == RLIM_INFINITY) return UINT64_MAX;
+    read_text(proc, "self/status", status);
+    return sk_minus(limit.rlim_cur, number_after(status, label, 0) * 1024);
+}
+
+uint64_t sk_host_memory_free(const char *proc, const char *mount)
+{
+    char text[TEXT_MAX];
+    read_text(proc, "meminfo", text);
+    uint64_t available = number_after(text, "\nMemAvailable:", UINT64_MAX);
+    group_room room = {.is_wanted = true,
+                       .memory = available == UINT64_MAX ? UINT64_MAX : available * 1024,
+                       .swap = number_after(text, "\nSwapFree:", 0) * 1024,
+                       .both = UINT64_MAX};
+    snprintf(text, sizeof text, "%s/self/cgroup", proc);
+    look_at_list(text, mount, &room);
+    uint64_t least = room.memory == UINT64_MAX ? UINT64_MAX : sk_min(room.memory + room.swap, room.both);
+    least = sk_min(least, left_of_resource(RLIMIT_AS, proc, "\nVmSize:"));
+    return sk_min(least, left_of_resource(RLIMIT_DATA, proc, "\nVmData:"));
 }
 
 uint64_t sk_host_memory_total(void)

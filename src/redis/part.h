@@ -76,6 +76,7 @@ typedef struct sk_part {
     void (*adopt)(sk_keyspace *keyspace, sk_slice stream); // a link of the default space has written it here
     void (*empty)(sk_keyspace *keyspace, bool with_site);  // in place of sk_keyspace_remove_all
     const char *(*rations)(const sk_keyspace *keyspace, const sk_request *request); // NULL, or why it gets no room
+    bool (*is_rationed)(const sk_keyspace *keyspace, const sk_request *request);    // is what it adds a program's?
     uint64_t (*site_bytes)(const sk_keyspace *keyspace); // of keys that are no series, and yet no program's
 
     // ---- In a mergeable space. Those that return false have replied the error ----

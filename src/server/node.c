@@ -289,6 +289,7 @@ sk_ns sk_node_turn(sk_node *node)
     sk_disks_turn(&node->disks, &node->engines, &node->health);
     sk_troubles_turn(node);
     sk_wear_turn(&node->engines.wear, &node->env);
+    sk_headroom_turn(&node->headroom, &node->engines, &node->health, &node->clients);
     sk_health_turn(&node->health);
     sk_relay_turn(&node->relay);
     sk_lead_turn(&node->lead);
@@ -343,6 +344,7 @@ sk_ns sk_node_turn(sk_node *node)
     at = sk_earlier(at, sk_policy_makers_deadline(&node->policy_makers));
     at = sk_earlier(at, sk_health_deadline(&node->health));
     at = sk_earlier(at, sk_troubles_deadline(&node->troubles));
+    at = sk_earlier(at, sk_headroom_deadline(&node->headroom));
     at = sk_earlier(at, sk_relay_deadline(&node->relay));
     at = sk_earlier(at, sk_lead_deadline(&node->lead));
     at = sk_earlier(at, sk_access_deadline(&node->access));

@@ -43,6 +43,38 @@ static void cgroup_limits(void **state)
     assert_int_equal(sk_host_cgroup_memory("list", "fs"), 100);
 }
 
+static uint64_t free_memory(void)
+{
+    return sk_host_memory_free("proc", "groups");
+}
+
+static void free_memory_has_cache_and_swap(void **state)
+{
+    assert_true(free_memory() == UINT64_MAX);
+    put("proc/meminfo", "MemTotal: 900 kB\nMemFree: 1 kB\nMemAvailable:   100 kB\nSwapFree:  0 kB");
+    assert_int_equal(free_memory(), 100 * 1024);
+    put("proc/self/cgroup", "0::/a/b");
+    put("groups/a/memory.max", "5000");
+    assert_int_equal(free_memory(), 100 * 1024); // its use is unknown
+    put("groups/a/memory.current", "4900");
+    put("groups/a/memory.stat", "file 9999\nshmem 500\ninactive_file 300\nactive_file 20\nslab_reclaimable 1");
+    assert_int_equal(free_memory(), 421);
+    put("proc/meminfo", "MemAvailable: 100 kB\nSwapFree: 2 kB");
+    assert_int_equal(free_memory(), 421 + 2048);
+    put("groups/a/b/memory.swap.max", "1000");
+    put("groups/a/b/memory.swap.current", "400");
+    assert_int_equal(free_memory(), 421 + 600);
+
+    put("proc/self/cgroup", "4:memory:/c");
+    put("groups/memory/c/memory.limit_in_bytes", "5000");
+    put("groups/memory/c/memory.usage_in_bytes", "4900");
+    put("groups/memory/c/memory.stat", "active_file 1\ntotal_inactive_file 300\ntotal_active_file 20");
+    assert_int_equal(free_memory(), 420 + 2048);
+    put("groups/memory/c/memory.memsw.limit_in_bytes", "6000");
+    put("groups/memory/c/memory.memsw.usage_in_bytes", "5500");
+    assert_int_equal(free_memory(), 820);
+}
+
 static sk_profile power(void)
 {
     return sk_sensors_read(&(sk_sensors){0}, "power");
@@ -134,6 +166,7 @@ int main(void)
     if (!mkdtemp(folder) || chdir(folder)) return 1;
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(cgroup_limits),
+        cmocka_unit_test(free_memory_has_cache_and_swap),
         cmocka_unit_test(batteries_that_say_little),
         cmocka_unit_test(only_a_board_lacks_a_clock_battery),
         cmocka_unit_test(slow_names_hold_up_nothing),

@@ -403,8 +403,9 @@ void sk_task_free(sk_task *task);          // frees such a copy and forgets the 
 
 // ---- Output ----
 
-bool sk_clients_crowd(const sk_clients *clients); // they hold more than clients_memory_max together
-void sk_clients_shed(sk_clients *clients);        // closes the largest clients until the rest fit
+bool sk_clients_crowd(const sk_clients *clients);                // they hold more than clients_memory_max together
+void sk_clients_shed(sk_clients *clients);                       // closes the largest clients until the rest fit
+void sk_clients_shed_programs(sk_clients *clients, size_t kept); // likewise, of programs' large connections alone
 void sk_clients_release(sk_clients *clients);
 void sk_clients_flush(sk_clients *clients);
 sk_ns sk_clients_deadline(const sk_clients *clients);

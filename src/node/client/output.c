@@ -2,8 +2,10 @@
 #include "node/client/client.h"
 
 #include <stdio.h>
+#include "acl/indirect.h"
 #include "base/assert.h"
 #include "node/client/dialect.h"
+#include "node/client/rights.h"
 
 enum { UNITS_OF_WRITE = 32 }; // a system call, and the network stack behind it
 
@@ -91,19 +93,20 @@ static size_t weight_of(const sk_client *client)
     return client->memory + (client->handle && client->dialect->shared ? client->dialect->shared(client) : 0);
 }
 
-static void evict(sk_client *client)
+static void evict(sk_client *client, const char *limit_name, size_t limit)
 {
     sk_log(
         client->env->sink, SK_LOG_WARN,
         "msg=\"client closed: clients hold too much memory together, and it holds most\" client=%s bytes=%zu limit=%zu",
-        client->address, weight_of(client), client->env->config.clients_memory_max);
+        client->address, weight_of(client), limit);
+    client->all->shed++;
     bool hears = !client->out.size; // no use telling a client that does not read
     sk_buffer_deinit(&client->out);
     char why[200];
     snprintf(why, sizeof why,
-             "clients of this node hold more than clients-memory-max (%zu bytes) together, and this one holds most: "
+             "clients of this node hold more than %s (%zu bytes) together, and this one holds most: "
              "send smaller requests, or fewer at once",
-             client->env->config.clients_memory_max);
+             limit_name, limit);
     if (hears) client->dialect->farewell(client, why);
     hang_up(client);
 }
@@ -133,8 +136,37 @@ static void shed_from(sk_clients *clients, size_t weight)
         sk_client *client = SK_CONTAINER(at, sk_client, link);
         at = at->next;
         if (!client->handle || weight_of(client) < weight) continue;
-        clients->shed++;
-        evict(client);
+        evict(client, "clients-memory-max", clients->env->config.clients_memory_max);
+    }
+}
+
+// Closing a small connection gains nothing, and MQTT is the site's own work.
+static bool is_large_program(const sk_client *client)
+{
+    enum { LARGE = 32 * 1024 };
+    return client->handle && client->memory >= LARGE && sk_client_has_slots(client) &&
+           sk_acl_is_program(sk_client_user(client));
+}
+
+void sk_clients_shed_programs(sk_clients *clients, size_t kept)
+{
+    for (bool is_counted = false; clients->memory > kept; is_counted = true) {
+        size_t sum = 0, most = 0;
+        for (sk_list *at = clients->list.next; at != &clients->list; at = at->next) {
+            const sk_client *client = SK_CONTAINER(at, sk_client, link);
+            if (!is_large_program(client)) continue;
+            sum += client->memory;
+            if (client->memory > most) most = client->memory;
+        }
+        if (sum <= kept) return;
+        if (!is_counted) (void)greatest(clients);
+        for (sk_list *at = clients->list.next; is_counted && at != &clients->list && sum > kept;) {
+            sk_client *client = SK_CONTAINER(at, sk_client, link);
+            at = at->next;
+            if (client->memory < most - most / 4 || !is_large_program(client)) continue;
+            sum -= client->memory;
+            evict(client, "its memory has room for", kept);
+        }
     }
 }
 
@@ -144,8 +176,7 @@ void sk_clients_shed(sk_clients *clients)
         sk_client *client = greatest(clients);
         if (!client || !sk_clients_crowd(clients)) return; // the recount found enough
         size_t weight = weight_of(client);
-        clients->shed++;
-        evict(client);
+        evict(client, "clients-memory-max", clients->env->config.clients_memory_max);
         shed_from(clients, weight - weight / 4);
     }
 }

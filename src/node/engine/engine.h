@@ -63,6 +63,7 @@ typedef struct sk_engines {
     bool healing;                    // the log was damaged and some space is still being refilled
     sk_ns unmark_at[SK_WAL_MARKERS]; // when to remove each of the log's markers
     bool is_any_disk_low;            // of any member (cluster/disks.h)
+    bool is_memory_short;            // of the site (cluster/headroom.h)
     bool damage_suspected;           // a file for a peer could not be read, or arrived damaged: the scrub shall look
 } sk_engines;
 
@@ -143,7 +144,7 @@ typedef struct sk_engine {
     uint64_t refused;   // the last submit that the replica refused
     sk_ns hold_until;   // hold.h
     uint64_t goal;      // behind.h
-    uint64_t ordered;   // log_room.h: bytes submitted since all entries were last found applied
+    uint64_t ordered;   // bytes submitted since all entries were last found applied
 
     // confirm.h
     sk_future confirmation;
@@ -256,6 +257,7 @@ void sk_engine_deliver(sk_engine *engine);                        // gives queue
 // Puts a request in the log, as leader (order.c). A refusal goes to the request's origin.
 void sk_engine_order(sk_engine *engine, sk_envelope *envelope);
 void sk_engine_order_control_first(sk_engine *engine, sk_slice order); // ahead of all that waits; it may be lost
+void sk_engine_order_first(sk_engine *engine, sk_slice entry);         // likewise, for the key space
 void sk_engine_order_waiting(sk_engine *engine);                       // scripts, and the requests behind them
 bool sk_engine_is_settled(const sk_engine *engine);                    // it leads, and has applied its whole log
 

@@ -2,12 +2,14 @@
 // (space/scripts.h).
 #include "node/engine/engine.h"
 
+#include "acl/indirect.h"
 #include "acl/user_maker.h"
 #include "base/alloc.h"
 #include "base/assert.h"
 #include "base/numbers.h"
 #include "eval/eval.h"
 #include "node/catalogue/internal_reply.h"
+#include "node/catalogue/protection.h"
 #include "node/engine/answers.h"
 #include "node/engine/durability.h"
 #include "node/engine/give_way.h"
@@ -19,12 +21,67 @@
 #include "node/space/other_times.h"
 #include "node/space/timekeeper.h"
 #include "protocol/byzantine.h"
+#include "redis/keyspace/ceiling.h"
 #include "redis/transaction.h"
+
+// ---- Programs' requests while memory is short (cluster/headroom.h) ----
+
+enum { UNJUDGED_BYTES_MAX = 256 * 1024 };
+
+static const sk_user *user_of(const sk_space *space, const sk_envelope *envelope)
+{
+    uint32_t id = envelope->caller.user;
+    return sk_user_by_id(&space->all->users->table, id == SK_USER_ANONYMOUS ? SK_USER_DEFAULT : id);
+}
+
+static bool is_of_program(const sk_space *space, const sk_envelope *envelope)
+{
+    return envelope->command.size && !(envelope->flags & SK_ENVELOPE_CONTROL) && space->id != SK_SPACE_SYSTEM &&
+           envelope->caller.user != SK_USER_NODE && sk_acl_is_program(user_of(space, envelope));
+}
+
+static bool has_ceiling(const sk_space *space, const sk_envelope *envelope)
+{
+    const sk_keyspace *keyspace = envelope->caller.user > SK_USER_NODE ? sk_keyspace_of(space->machine) : NULL;
+    return keyspace && sk_ceiling_of(keyspace) && is_of_program(space, envelope);
+}
+
+// A ceiling judges by what has been applied, so that must not be far behind. The log may even hold the ceiling itself.
+static bool awaits_ceiling(sk_engine *engine, const sk_envelope *envelope)
+{
+    const sk_space *space = &engine->space;
+    bool replays = sk_space_replays(space) && sk_site_is_protected(&space->all->cache.known);
+    if ((!engine->all->is_memory_short && !replays) || !sk_space_leads(space) || !is_of_program(space, envelope))
+        return false;
+    if (!sk_engine_is_settled(engine)) return replays || engine->ordered >= UNJUDGED_BYTES_MAX;
+    engine->ordered = 0;
+    return false;
+}
+
+// A repeated ONCE must get its first reply, and not a refusal. Only the fork knows of a first call that is on its way.
+static bool is_once_under_ceiling(const sk_space *space, const sk_envelope *envelope)
+{
+    sk_transaction transaction;
+    return sk_is_transaction(envelope->command) && has_ceiling(space, envelope) &&
+           sk_transaction_read(envelope->command, &transaction) == 0 && transaction.answer == SK_ANSWER_ONCE;
+}
+
+// True: space->reply has the error.
+static bool is_above_ceiling(sk_space *space, const sk_envelope *envelope)
+{
+    if (!has_ceiling(space, envelope)) return false;
+    sk_buffer_clear(&space->reply);
+    return sk_ceiling_refuses(sk_keyspace_of(space->machine), envelope->command,
+                              &(sk_reply){.out = &space->reply, .resp = 2});
+}
+
+// ---- Checks ----
 
 static bool is_script(const sk_space *space, const sk_envelope *envelope)
 {
-    return !(envelope->flags & SK_ENVELOPE_CONTROL) && space->machine->ops->fork &&
-           (envelope->row ? sk_eval_is_needed_for(envelope->row) : sk_eval_is_needed(envelope->command));
+    if ((envelope->flags & SK_ENVELOPE_CONTROL) || !space->machine->ops->fork) return false;
+    return (envelope->row ? sk_eval_is_needed_for(envelope->row) : sk_eval_is_needed(envelope->command)) ||
+           is_once_under_ceiling(space, envelope);
 }
 
 // A new leader of the system space may have changes of users in its log that it has not applied yet.
@@ -140,7 +197,8 @@ static sk_eval_setup setup_of(sk_space *space, sk_script_owner *owner, sk_machin
     setup.may_lose = space->status.may_lose;
     setup.turn_work_max = space->env->config.turn_work_max;
     setup.user = envelope->caller.user == SK_USER_ANONYMOUS ? SK_USER_DEFAULT : envelope->caller.user;
-    const sk_user *user = sk_user_by_id(&space->all->users->table, setup.user);
+    const sk_user *user = user_of(space, envelope);
+    setup.has_ceiling = has_ceiling(space, envelope);
     setup.maker = sk_user_as_maker(user);
     setup.sender = sk_user_as_sender(user);
     setup.database = space->id == SK_SPACE_DEFAULT ? 0 : space->number;
@@ -328,6 +386,13 @@ void sk_engine_order_control_first(sk_engine *engine, sk_slice order)
     (void)submit(engine, &(sk_envelope){.flags = SK_ENVELOPE_CONTROL, .number = 1, .command = order}, NULL);
 }
 
+void sk_engine_order_first(sk_engine *engine, sk_slice entry)
+{
+    const sk_space *space = &engine->space;
+    if (space->scripts.running || space->clock.keeper.pauses || awaits_commits(engine)) return;
+    (void)submit(engine, &(sk_envelope){.number = 1, .command = entry}, NULL);
+}
+
 // True: the pause goes on (space/timekeeper.h).
 static bool keep_time(sk_engine *engine)
 {
@@ -377,7 +442,7 @@ static void order_long(sk_engine *engine)
 // True: space->reply has what to order in its place.
 static bool is_turned_back(sk_space *space, const sk_script_waiting *waiting)
 {
-    if (!waiting->gives_way) return is_denied(space, &waiting->envelope);
+    if (!waiting->gives_way) return is_denied(space, &waiting->envelope) || is_above_ceiling(space, &waiting->envelope);
     sk_buffer_clear(&space->reply);
     sk_buffer_append_text(&space->reply, SK_REPLY_GAVE_WAY);
     return true;
@@ -406,7 +471,7 @@ void sk_engine_order_waiting(sk_engine *engine)
         const sk_script_waiting *waiting = sk_ring_at(&space->scripts.waiting, 0);
         const sk_envelope *first = &waiting->envelope;
         bool joins = batch.machine && !(first->flags & SK_ENVELOPE_CONTROL) && first->command.size <= BATCHED_SIZE_MAX;
-        if (must_catch_up(space, first) && !sk_engine_is_settled(engine)) break;
+        if ((must_catch_up(space, first) && !sk_engine_is_settled(engine)) || awaits_ceiling(engine, first)) break;
         bool denied = is_turned_back(space, waiting);
         bool runs = !denied && (joins || is_script(space, first));
         if (runs && !batch.machine && !sk_engine_is_settled(engine)) break;
@@ -452,11 +517,11 @@ void sk_engine_order(sk_engine *engine, sk_envelope *envelope)
         sk_engine_refuse(engine, envelope, SK_EBUSY); // as the replica would
     } else if (space->scripts.waiting.count || is_script(space, envelope) || must_announce_users(engine) ||
                space->clock.keeper.pauses || must_catch_up(space, envelope) || awaits_commits(engine) ||
-               sk_engine_begins_hold(engine, envelope)) {
+               awaits_ceiling(engine, envelope) || sk_engine_begins_hold(engine, envelope)) {
         envelope->has_room = false; // what waits is a copy
         sk_scripts_wait(&space->scripts, envelope);
         sk_space_touch(space);
-    } else if (is_denied(space, envelope)) {
+    } else if (is_denied(space, envelope) || is_above_ceiling(space, envelope)) {
         submit_denial(engine, *envelope);
     } else {
         submit(engine, envelope, NULL);

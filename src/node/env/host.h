@@ -67,6 +67,7 @@ typedef struct sk_node_host_ops {
     sk_profile (*profile)(sk_node_host *host);   // battery and load; may be NULL
     sk_capacity (*capacity)(sk_node_host *host); // may be NULL
     size_t (*memory_rss)(sk_node_host *host);    // resident bytes of the process, for INFO; 0: unknown
+    uint64_t (*memory_free)(sk_node_host *host); // bytes that the process could still take; may be NULL
     sk_cpu_time (*cpu_time)(sk_node_host *host); // used by the process; zeros: unknown
     // A number that changes when a file of the node's directory or its folders comes or goes, or may have been cut
     // short. May be NULL.

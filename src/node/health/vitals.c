@@ -3,6 +3,7 @@
 #include "wire/codec.h"
 
 enum { HAS_BATTERY = 1, CHARGING = 2, STOPPING = 4, DISK_FAILS = 8, DISK_LOW = 16, STRANDED = 32, CATCHING_UP = 64 };
+enum { LACKS_MEMORY = 128 };
 enum { TAG_RISK = 2, RISK_SIZE_MAX = 2 + 3 * SK_VARINT_SIZE_MAX };
 enum { TAG_TROUBLES = 3, TROUBLES_SIZE_MAX = 2 + 2 * SK_VARINT_SIZE_MAX };
 enum { TAG_SITE = 4, SITE_FIELDS = 10, SITE_SIZE_MAX = 3 + SITE_FIELDS * SK_VARINT_SIZE_MAX };
@@ -71,7 +72,7 @@ void sk_vitals_write(sk_buffer *out, const sk_vitals *vitals, sk_ns now)
     const sk_profile *profile = &vitals->profile;
     int flags = profile->has_battery * HAS_BATTERY | profile->charging * CHARGING | vitals->stopping * STOPPING |
                 vitals->disk_fails * DISK_FAILS | vitals->disk.is_low * DISK_LOW | vitals->disk.is_stranded * STRANDED |
-                vitals->catching_up * CATCHING_UP;
+                vitals->catching_up * CATCHING_UP | vitals->lacks_memory * LACKS_MEMORY;
     int64_t age_ms = (int64_t)(now / SK_MS) - vitals->taken_ms;
     uint32_t priority = vitals->risk.cause ? 0 : vitals->priority;
     enum sk_handover reason = vitals->reason == SK_HANDOVER_RISK ? SK_HANDOVER_FITNESS : vitals->reason;
@@ -159,6 +160,7 @@ bool sk_vitals_read(sk_slice bytes, sk_ns now, sk_vitals *out)
     out->disk_fails = flags & DISK_FAILS;
     out->disk.is_low = flags & DISK_LOW;
     out->disk.is_stranded = flags & STRANDED;
+    out->lacks_memory = flags & LACKS_MEMORY;
     out->stopping = flags & STOPPING;
     out->catching_up = flags & CATCHING_UP;
     out->profile.battery = read_up_to(&reader, SK_PROFILE_FULL);

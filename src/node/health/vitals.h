@@ -74,6 +74,7 @@ typedef struct sk_vitals {
     bool stopping;
     bool catching_up;                 // it has yet to find its leader, its seat or the present in some space
     bool disk_fails;                  // it is full, refuses writes, or hangs
+    bool lacks_memory;                // see node/cluster/headroom.h
     uint64_t troubles;                // a bit for each (server/report/trouble.h)
     uint32_t hog;                     // the user with the most connections, while the node is full; 0: none
     uint32_t disk_us;                 // of a sync of the log

@@ -15,6 +15,7 @@
 #include "node/backup/export.h"
 #include "node/cluster/cluster.h"
 #include "node/cluster/disks.h"
+#include "node/cluster/headroom.h"
 #include "node/commit/recovery.h"
 #include "node/lead/lead.h"
 #include "site/registry/node/devices.h"
@@ -116,6 +117,7 @@ struct sk_node {
     sk_policy_makers policy_makers;
     sk_cluster cluster;
     sk_disks disks;
+    sk_headroom headroom;
     sk_lead lead;
 
     const sk_command_table *commands;

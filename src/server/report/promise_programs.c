@@ -3,6 +3,7 @@
 #include "base/words.h"
 #include "node/catalogue/catalogue_machine.h"
 #include "node/catalogue/services.h"
+#include "redis/keyspace/ceiling.h"
 #include "redis/keyspace/eviction.h"
 #include "redis/keyspace/lock.h"
 #include "server/report/fullness.h"
@@ -102,6 +103,14 @@ static void judge_services(sk_node *node, sk_promises *out)
 static void judge_room(const sk_node *node, const sk_space *space, sk_promises *out)
 {
     const sk_keyspace *keyspace = copy_of(space);
+    if (keyspace && sk_ceiling_is_exceeded(keyspace)) {
+        sk_promises_add(out,
+                        (sk_promise){SK_PROMISE_BROKEN, PRINT("programs/%s", space->name), "Programs have no more room",
+                                     PRINT("The site is short of memory, so programs' data in the space %s may not "
+                                           "grow: delete keys, or give the machines more memory",
+                                           space->name)});
+        return;
+    }
     if (!keyspace || sk_eviction_is_on(keyspace)) return;
     bool is_full = sk_fullness_of(node, space) == SK_FULL_OF_PROGRAMS;
     if (!is_full && !sk_keyspace_is_crowded(keyspace, keyspace->limits.memory_max / 64)) return;

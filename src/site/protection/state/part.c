@@ -179,6 +179,11 @@ static bool guards(const sk_keyspace *keyspace, const sk_request *request, const
 
 // ---- Room ----
 
+static bool is_plain_write(const sk_request *request)
+{
+    return sk_command_part(request->command) == SK_PART_NONE && request->command->keys[0].first;
+}
+
 static bool writes_for_site(const sk_keyspace *keyspace, const sk_request *request)
 {
     const sk_command *command = request->command;
@@ -187,6 +192,11 @@ static bool writes_for_site(const sk_keyspace *keyspace, const sk_request *reque
     if (command->run == sk_run_set) return sk_is_site_note(key, SK_TYPE_STRING);
     if (command->run == sk_run_xadd && sk_is_site_note(key, SK_TYPE_STREAM)) return true;
     return sk_request_uses_history(request) || names_site_data(keyspace, key, &(enum sk_key_type){0});
+}
+
+static bool is_rationed(const sk_keyspace *keyspace, const sk_request *request)
+{
+    return is_plain_write(request) && !writes_for_site(keyspace, request);
 }
 
 // The only way to a new series that does not ask for its share.
@@ -199,7 +209,7 @@ static bool copies_beyond_share(const sk_keyspace *keyspace, const sk_request *r
 
 static const char *rations(const sk_keyspace *keyspace, const sk_request *request)
 {
-    if (sk_command_part(request->command) != SK_PART_NONE || !request->command->keys[0].first) return NULL;
+    if (!is_plain_write(request)) return NULL;
     if (copies_beyond_share(keyspace, request)) return SK_ERR_OVER_SHARE;
     // Eviction makes room at the next entry, and may be a few entries behind.
     bool evicts = sk_eviction_is_on(keyspace);
@@ -224,4 +234,5 @@ const sk_part sk_part_protection = {.hooks[SK_PART_series] = &(const sk_series_h
                                     .owns = owns,
                                     .releases = releases,
                                     .empty = empty,
+                                    .is_rationed = is_rationed,
                                     .rations = rations};

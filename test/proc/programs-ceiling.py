@@ -1,0 +1,190 @@
+# all: fills a node's memory
+"""With default settings, a site that is short of memory stops programs' growth, and nothing else.
+
+A node's memory is its RLIMIT_DATA, which ends it as surely as a cgroup does, and which a test can change while it runs."""
+import itertools
+import os
+import re
+import resource
+import subprocess
+import time
+
+from harness import cannot_run, check, ConnectionLost, expect, figure, memory_kib, RespError, run, SKEIN, SKEIND, wait_for
+from nodes import Nodes, skein
+
+MB = 1 << 20
+SHORT = "The site is short of memory"
+VALUE = "v" * 1000
+SCARCE = 160 * MB  # less than the reserve of a node with 2 GiB
+os.environ["MALLOC_ARENA_MAX"] = "1"  # unlike a cgroup, the limit would count 16 MiB for each thread that are never touched
+
+
+class Site(Nodes):
+    def __init__(self, count, memory):
+        self.memory = memory
+        super().__init__(count, ("--password-rounds", 1000, "--request-timeout", "60s"))
+        self.pipeline(1, [("SPACE", "ALTER", "default", "OPTION", "protect-site", "yes"), ("RULE", "CREATE", "warm", "WHEN", "air > 30")])
+        self.password = skein("user", "add", "careless", "--program", "p:", "--addr", self.address(1)).split()[0]
+        self.rooms = itertools.count()
+
+    def start(self, number, *more, program=SKEIND):
+        before = resource.getrlimit(resource.RLIMIT_DATA)
+        resource.setrlimit(resource.RLIMIT_DATA, (self.memory, before[1]))
+        try:
+            super().start(number, *more, program=program)
+        finally:
+            resource.setrlimit(resource.RLIMIT_DATA, before)
+
+    def restart(self):
+        numbers = list(self.processes)
+        for number in numbers:
+            check(self.end(number) == -9, f"node {number} had ended")
+        for number in numbers:
+            self.start(number)
+
+    def leave(self, number, free):
+        pid = self.processes[number].pid
+        limit = (memory_kib(pid, "VmData") << 10) + free
+        resource.prlimit(pid, resource.RLIMIT_DATA, (limit, resource.getrlimit(resource.RLIMIT_DATA)[1]))
+
+    def make_short(self, *numbers):
+        for number in numbers:
+            told = self.log(number).count("memory is short")
+            self.leave(number, SCARCE)
+            wait_for("it notices", lambda n=number, told=told: self.call(n, "PING") and self.log(n).count("memory is short") > told)
+
+    def program(self, database=0, number=1):
+        def logged_in():
+            try:
+                client = self.client(number, 60)
+            except ConnectionLost:
+                return None
+            return client.pipeline([("AUTH", "careless", self.password), ("SELECT", database)]) == ["OK", "OK"] and client
+        return wait_for("the program logs in", logged_in)
+
+    def status(self):
+        return subprocess.run([SKEIN, "status", "--addr", self.address(1)], capture_output=True, text=True, timeout=120).stdout
+
+    def alarm_works(self):
+        room, before = next(self.rooms), self.call(1, "XLEN", "alarms")
+        self.call(1, "TS.ADD", f"air{{room={room}}}", "*", 31, "LABELS", "__name__", "air", "room", room)
+        wait_for("a new sensor raises its alarm", lambda: self.call(1, "XLEN", "alarms") > before)
+
+
+def leak(client, command, batch=100, most=10**9):
+    """Returns the refusal, or None after `most` commands."""
+    for _ in range(0, most, batch):
+        name = f"{time.time_ns():x}"[-10:]
+        last = client.pipeline([command(f"p:{name}{n}") for n in range(batch)])[-1]
+        if isinstance(last, RespError):
+            check("OOM" in str(last), last)
+            return str(last)
+    return None
+
+
+def string(key):
+    return "SET", key, VALUE
+
+
+def once(caller, *command):
+    return "ONCE", caller, 1, int(time.time() * 1000) + 25_000, *command
+
+
+def is_stopped(client, command=string):
+    return SHORT in (leak(client, command, most=60_000) or "")
+
+
+def has_no_error(replies):
+    return not [reply for reply in replies if isinstance(reply, RespError)]
+
+
+def only_growth_is_refused():
+    with Site(1, 2048 * MB) as site, site.program(0) as leaky, site.program(1) as steady:
+        overwrites = [("SET", f"p:{n}", VALUE) for n in range(5000)]
+        churn = [("SET", f"p:brief{n}", 1, "PX", 20) for n in range(1000)]
+        scripts = [("EVAL", "redis.call('SET', KEYS[1], ARGV[1])", 1, "p:1", VALUE)] * 50
+        large = [("SET", "p:large", "x" * MB)] * 30
+        everything = overwrites + churn + scripts + large + [("MULTI",), *overwrites[:10], ("EXEC",)]
+        check(has_no_error(steady.pipeline(everything)), "it has room")
+        leaky.call("RPUSH", "p:queue", *range(100))
+
+        site.make_short(1)
+        first = once("first", "INCR", "p:count")
+        expect(leaky.call(*first)[1], 1)
+        check(is_stopped(leaky), "a leak goes on")
+        expect(leaky.call(*first)[1], 1)
+        for _ in range(5):
+            check(has_no_error(steady.pipeline(everything)), "a steady program is refused")
+        site.alarm_works()
+        site.call(1, "SET", "of-an-administrator", 1)
+        leaky.call("TS.ADD", "p:reading", "*", 1)
+        wait_for("the owner is told", lambda: SHORT in site.status())
+
+        for refused in (string("p:a"), once("second", "INCR", "p:count"), ("EVAL", "redis.call('SET', KEYS[1], 1)", 1, "p:a")):
+            check(SHORT in str(leaky.pipeline([refused])[0]), refused)
+        check(str(leaky.pipeline([("MULTI",), ("DEL", "p:count"), string("p:a"), ("EXEC",)])[-1]).startswith("EXECABORT"), "a transaction")
+        expect(leaky.call("EVAL", "return redis.call('GET', KEYS[1]) -- SET", 1, "p:count"), b"1")
+        worker = "redis.call('SET', KEYS[2], redis.call('LPOP', KEYS[1])) return 1"
+        expect(leaky.call("EVAL", worker, 2, "p:queue", "p:job"), 1)
+        deletes_first = "redis.call('DEL', KEYS[1]) redis.call('SET', KEYS[1], ARGV[1])"
+        check(is_stopped(leaky, lambda key: ("EVAL", deletes_first, 1, key, VALUE * 10)), "a script's leak goes on")
+
+        site.pipeline(1, [("DEL", key) for key in site.call(1, "KEYS", "p:*")])
+        leaky.call(*string("p:a"))
+        check(is_stopped(leaky), "a second leak goes on")
+        site.leave(1, 1024 * MB)
+        wait_for("there is room again", lambda: has_no_error(leaky.pipeline([string("p:a")])))
+        expect(leak(leaky, string, most=60_000), None)
+
+
+def a_majority_counts():
+    with Site(3, 2048 * MB) as site:
+        leader = site.leader()
+        one, other = {1, 2, 3} - {leader}
+        with site.program(0, one) as leaky:
+            site.make_short(one)
+            expect(leak(leaky, string, most=55_000), None)
+            site.leave(one, SCARCE)
+            site.make_short(other)
+            check(is_stopped(leaky), "a leak goes on")
+            site.end(leader)
+            site.call(one, "SET", "of-an-administrator", 1)
+            check(SHORT in str(leaky.pipeline([string("p:a")])[0]), "the next leader grants the slack again")
+
+
+def a_careless_program(command, batch, restarts, count=1, mib=256):
+    """Its databases are filled with elements that take about twice what is counted for them, or with large ones."""
+    def fill():
+        for database in range(16):
+            with site.program(database) as client:
+                leak(client, command, batch)
+        return sum(int(keys) for keys in re.findall(rb"keys=(\d+)", site.call(1, "INFO", "keyspace")))
+
+    with Site(count, mib * MB) as site:
+        site.program().call("SET", "p:page", "x" * MB)
+        keys = [fill()]
+        deaf = [site.program() for _ in range(40)]
+        for client in deaf:
+            client.send(client.encode("GET", "p:page") * 40)
+        site.alarm_works()
+        for _ in range(restarts):
+            peak = max(memory_kib(process.pid, "VmHWM") for process in site.processes.values()) >> 10
+            figure(f"peak MiB of a node with {mib}", peak)
+            site.restart()
+            keys.append(fill())
+            site.alarm_works()
+        figure("keys after each start", keys)
+        check(all(process.poll() is None for process in site.processes.values()), "a node has ended")
+
+
+def main():
+    with open(SKEIND, "rb") as daemon:
+        if re.search(rb"__[atm]san_init", daemon.read()):
+            cannot_run("a sanitizer needs far more memory")
+    only_growth_is_refused()
+    a_majority_counts()
+    a_careless_program(lambda key: ("XADD", key, "*", "a", 1), 1000, restarts=1)
+    a_careless_program(lambda key: ("SET", key, "x" * 200_000), 50, restarts=3)
+
+
+run(main)
