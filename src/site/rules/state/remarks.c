@@ -10,6 +10,7 @@
 #include "site/registry/format/wish.h"
 #include "site/registry/state/entities.h"
 #include "site/registry/state/motors.h"
+#include "site/registry/state/output_rows.h"
 #include "site/registry/state/switches.h"
 #include "site/registry/state/table.h"
 #include "site/rules/state/narrow_range.h"
@@ -130,8 +131,7 @@ bool sk_rule_find_excluded_limit(const sk_rule *rule, sk_buffer *out)
 
 // ---- Switches ----
 
-// A lock and a button of one word run nothing, and a switch that takes any number stops at 0. An announced choice is
-// mostly a setting, and its owner cannot rename its words.
+// A lock and a button of one word run nothing, and a switch that takes any number stops at 0.
 static bool lacks_stop(sk_slice key, const sk_entity *entity)
 {
     size_t count = 0;
@@ -141,8 +141,21 @@ static bool lacks_stop(sk_slice key, const sk_entity *entity)
         if (sk_word_stops(text) || !strcmp(text, "*")) return false;
         count++;
     }
-    sk_slice name = entity->fields[SK_ENTITY_NAME];
-    return count > 1 && !entity->fields[SK_ENTITY_COMPONENT].size && !sk_text_is_among(name.size ? name : key, "lock");
+    sk_slice name = entity->fields[SK_ENTITY_NAME], component = entity->fields[SK_ENTITY_COMPONENT];
+    return count > 1 && !sk_text_is_among(component.size ? component : name.size ? name : key, "lock");
+}
+
+// Another rule of the same severity has another first word for the switch.
+static bool can_tie(const sk_rule *rule, const sk_keyspace *keyspace, sk_slice key, sk_slice patch)
+{
+    sk_slice own = sk_json_member(patch, key);
+    sk_wish other;
+    for (sk_slice name = {}; sk_wish_after(keyspace, rule->texts[SK_RULE_DEVICE], &name, &other, NULL);) {
+        if (other.severity != rule->severity || sk_slice_equal(name, rule->name)) continue;
+        sk_slice word = sk_json_member(other.first, key);
+        if (own.size && word.size && !sk_slice_equal(own, word)) return true;
+    }
+    return false;
 }
 
 // Any of the rule's three words may be the one that closes.
@@ -175,6 +188,8 @@ static void check_switch(remark_list *self, const sk_keyspace *keyspace, sk_slic
     if (!sk_entity_key_is_valid(key) || !sk_entity_get(keyspace, id, key, &entity)) return;
     check_door(self, keyspace, id, key, patches);
     if (!lacks_stop(key, &entity)) return;
+    // An announced choice is mostly a setting, and its owner cannot rename its words.
+    if (entity.fields[SK_ENTITY_COMPONENT].size && !can_tie(self->rule, keyspace, key, patches[0])) return;
     sk_buffer_printf(&self->text,
                      "no word of the switch %.*s is known to stop it, so a start may win over a stop: name its stop "
                      "off in the device's profile, or make the rule that stops it critical",
