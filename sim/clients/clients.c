@@ -590,6 +590,7 @@ static void on_answer(sim_clients *clients, client *one, sim_answer answer)
     if (op->outcome == SIM_OUTCOME_UNKNOWN) one->again = index + 1;
     if (op->kind == SIM_OPERATION_SESSION_TOKEN && op->outcome == SIM_OUTCOME_OK)
         sim_tokens_check(world, op, answer.text);
+    sim_tokens_check_read(world, op);
     if (sim_session_answered(&one->session, op, answer.text, &clients->sessions))
         sim_world_reach(world, SIM_SOMETIMES_SESSION_MOVED);
     note_reached(clients, one, op, &answer);

@@ -51,7 +51,6 @@ typedef struct last_look { // one replica's state after its previous turn, since
 
 struct sim_checks {
     sim_world *world;
-    sim_repairs *repairs;
     space_memory spaces[SPACES_MAX];
     last_look looks[SK_NODES_MAX + 1][SPACES_MAX];
     sk_node_id leader;
@@ -64,7 +63,6 @@ sim_checks *sim_checks_open(sim_world *world)
 {
     sim_checks *checks = sk_alloc_zeroed(sizeof *checks);
     checks->world = world;
-    checks->repairs = sim_repairs_open(world);
     return checks;
 }
 
@@ -74,7 +72,6 @@ void sim_checks_close(sim_checks *checks)
         sk_free(checks->spaces[i].offices);
         sk_free(checks->spaces[i].marks);
     }
-    sim_repairs_close(checks->repairs);
     sk_free(checks);
 }
 
@@ -313,7 +310,7 @@ void sim_checks_turn(sim_checks *checks, const sim_computer *computer)
     if (checks->world->swarm.protocol->kind == SK_KIND_CACHE) sim_cache_check(checks->world, computer);
     if (checks->world->merging) sim_merging_look(checks->world->merging, computer);
     sim_scrub_check(computer);
-    sim_repairs_check(checks->repairs, computer);
+    sim_repairs_check(checks->world, computer);
 #ifdef SK_VERIFY
     sk_node_check(computer->node);
 #endif

@@ -322,6 +322,12 @@ bool sim_merging_is_seated(const sim_computer *computer)
     return workload_space(computer).status.seated;
 }
 
+void sim_merging_shown(const sim_computer *computer, sk_vector *out)
+{
+    look now;
+    if (look_at(computer, &now)) now.machine->mergeable->shown(now.machine, out);
+}
+
 sk_actor sim_merging_actor(const sim_computer *computer)
 {
     look now;

@@ -42,6 +42,8 @@ bool sim_merging_is_loading(const sim_computer *computer);
 bool sim_merging_is_seated(const sim_computer *computer);
 // Its node in its present life; 0: its space is not there.
 sk_actor sim_merging_actor(const sim_computer *computer);
+// What its replica says that it shows. `out` stays as it is if the space is not there.
+void sim_merging_shown(const sim_computer *computer, sk_vector *out);
 
 // Is this a restored node that reuses a life of which its peers know more? Until it notices, its writes may be lost
 // (docs/programming/crdt-and-causal.md).

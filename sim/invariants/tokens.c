@@ -26,6 +26,36 @@ static bool may_cover(const sim_world *world, const sk_token *token, const sim_o
     return may_be_settled(world, at, (sk_dot){before->self, sk_vector_get(&before->seen, before->self) + 1});
 }
 
+// Values number their writes.
+static void check_value(sim_world *world, const sk_token *token, uint64_t value, sk_node_id at)
+{
+    const sim_history *history = world->history;
+    if (!value || value > history->count || may_cover(world, token, &history->list[value - 1], at)) return;
+    sim_world_fail(world, SIM_VERDICT_WRONG,
+                   "a token of node %" PRIu32 " leaves out #%" PRIu64 ", which its connection has read", at, value);
+}
+
+static void check_values(sim_world *world, const sk_token *token, const sim_operation *read)
+{
+    if (read->outcome != SIM_OUTCOME_OK) return;
+    if (read->kind == SIM_OPERATION_MERGE_GET) check_value(world, token, read->result, read->node);
+    // A hash can arrive in pieces. Its even fields are registers.
+    for (size_t i = 0; read->kind == SIM_OPERATION_MERGE_FIELDS && i < SIM_CELLS_MAX; i += 2) {
+        if (read->result >> i & 1) check_value(world, token, read->cells[i], read->node);
+    }
+}
+
+void sim_tokens_check_read(sim_world *world, const sim_operation *read)
+{
+    if (read->kind != SIM_OPERATION_MERGE_FIELDS || !read->after) return;
+    const sim_computer *computer = &world->computers[read->node];
+    if (sim_merging_actor(computer) != sim_merging_view_at(world->merging, read->after)->self) return;
+    sk_token token = {.count = 1};
+    sim_merging_shown(computer, &token.parts[0].seen);
+    check_values(world, &token, read);
+    sk_token_deinit(&token);
+}
+
 void sim_tokens_check(sim_world *world, const sim_operation *asked, sk_slice text)
 {
     const sim_history *history = world->history;
@@ -34,13 +64,7 @@ void sim_tokens_check(sim_world *world, const sim_operation *asked, sk_slice tex
     if (!node) return;
     if (sk_token_read(node, text, &token)) sim_world_fail(world, SIM_VERDICT_WRONG, "a token that cannot be read");
     for (const sim_operation *read = history->list; read < asked; read++) {
-        if (read->connection != asked->connection || read->kind != SIM_OPERATION_MERGE_GET) continue;
-        if (read->outcome != SIM_OUTCOME_OK || !read->result || read->result > history->count) continue;
-        // values number their writes
-        if (may_cover(world, &token, &history->list[read->result - 1], asked->node)) continue;
-        sim_world_fail(world, SIM_VERDICT_WRONG,
-                       "a token of node %" PRIu32 " leaves out #%" PRIu64 ", which its connection has read",
-                       asked->node, read->result);
+        if (read->connection == asked->connection) check_values(world, &token, read);
     }
     sk_token_deinit(&token);
 }

@@ -18,6 +18,7 @@ void sk_mergeable_init(sk_mergeable *state, uint32_t node, uint64_t drift_max_ms
     sk_tree_init(&state->parts, &state->garbage);
     sk_tree_init(&state->index, &state->garbage);
     sk_tree_init(&state->expiries, &state->garbage);
+    sk_tree_init(&state->halves, &state->garbage);
     sk_tree_init(&state->derived[0], &state->garbage);
     sk_tree_init(&state->derived[1], &state->garbage);
 }
@@ -31,8 +32,8 @@ void sk_head_deinit(sk_head *head)
 
 void sk_mergeable_deinit(sk_mergeable *state)
 {
-    sk_tree *const trees[] = {&state->keys,     &state->parts,      &state->index,
-                              &state->expiries, &state->derived[0], &state->derived[1]};
+    sk_tree *const trees[] = {&state->keys,   &state->parts,      &state->index,     &state->expiries,
+                              &state->halves, &state->derived[0], &state->derived[1]};
     for (size_t i = 0; i < sizeof trees / sizeof *trees; i++) sk_tree_drop(trees[i]);
     sk_tree_garbage_deinit(&state->garbage);
     sk_vector_deinit(&state->seen);
@@ -619,4 +620,62 @@ uint64_t sk_mergeable_bytes(const sk_mergeable *state)
            state->parts.count * PART_OVERHEAD + state->index.bytes + state->index.count * INDEX_OVERHEAD +
            state->expiries.bytes + state->expiries.count * INDEX_OVERHEAD + state->derived[0].bytes +
            state->derived[1].bytes;
+}
+
+// ---- Keys that have come in part ----
+//
+// A key takes the sender's context only with its last piece, because until then the context would claim changes to
+// parts that have not come. The changes in the earlier pieces show at once, so they are noted here.
+
+static void read_vector(sk_vector *out, sk_slice bytes)
+{
+    sk_reader reader = sk_reader_make(bytes);
+    sk_vector_read(out, &reader, bytes.size);
+    SK_ASSERT(sk_reader_done(&reader));
+}
+
+bool sk_half_next(sk_tree_cursor *cursor, sk_slice *key, sk_vector *out)
+{
+    sk_value value;
+    if (!sk_key_next(cursor, key, &value)) return false;
+    read_vector(out, value.bytes);
+    return true;
+}
+
+void sk_halves_note(sk_mergeable *state)
+{
+    const sk_piece *piece = &state->piece;
+    bool last = piece->flags & SK_PIECE_LAST;
+    if (last && !state->halves.count) return;
+    sk_context beyond = {0};
+    sk_value value;
+    sk_slice entry = sk_key_entry(&state->entry, piece->key);
+    bool known = sk_tree_get(&state->halves, entry, &value);
+    if (known) read_vector(&beyond.vector, value.bytes);
+    if (!last) sk_vector_join(&beyond.vector, &piece->context.vector);
+    sk_context_trim(&beyond, &state->head.context.vector);
+    sk_context_trim(&beyond, &state->base);
+    if (beyond.vector.count) {
+        sk_buffer_clear(&state->encoded);
+        sk_vector_write(&beyond.vector, &state->encoded);
+        sk_tree_put(&state->halves, entry, (sk_value){.bytes = sk_buffer_slice(&state->encoded)});
+    } else if (known) {
+        sk_tree_remove(&state->halves, entry);
+    }
+    sk_context_deinit(&beyond);
+}
+
+void sk_halves_settle(sk_mergeable *state)
+{
+    if (!state->halves.count) return;
+    sk_tree before = sk_tree_snapshot(&state->halves);
+    sk_tree_cursor cursor;
+    sk_slice key;
+    sk_vector beyond = {0};
+    sk_tree_seek(&cursor, &before, (sk_slice){0});
+    while (sk_half_next(&cursor, &key, &beyond)) {
+        if (sk_vector_covers(&state->base, &beyond)) sk_tree_remove(&state->halves, sk_key_entry(&state->entry, key));
+    }
+    sk_vector_deinit(&beyond);
+    sk_tree_drop(&before);
 }

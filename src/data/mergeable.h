@@ -1,5 +1,5 @@
 // The state of a mergeable space. Any replica may change any key, and replicas that have seen the same changes agree,
-// regardless of order and duplicates. No I/O and no system clock. It consists of four trees:
+// regardless of order and duplicates. No I/O and no system clock. It consists of five trees:
 //
 //   keys      place, key -> head              context, scalar, expiry, number of parts
 //   parts     key, slot, place, name -> part  a set member's dots, or a map field's scalar
@@ -7,6 +7,9 @@
 //                                             covered by base may be missing. Tagged 1 only if the key is live and
 //                                             has no dead tallies, so that settling need not visit it
 //   expiries  due, key -> nothing             live keys with a deadline, by when this node should clear them
+//   halves    place, key -> vector            keys that have come in part, here or at a peer that we copied, with the
+//                                             changes that they may show beyond their context. Such a key counts as
+//                                             changed by them, until its context or base covers them
 //
 // A *place* is a hash of a name, equal on all replicas. Names are sorted by it, so a numeric cursor (SCAN, SSCAN,
 // HSCAN) can continue on any replica without missing anything.
@@ -71,7 +74,7 @@ typedef struct sk_piece {
 
 typedef struct sk_mergeable {
     sk_tree_garbage garbage;
-    sk_tree keys, parts, index, expiries;
+    sk_tree keys, parts, index, expiries, halves;
     // The user's, made from marked keys: `derive`, if set, is told when such an entry of `keys` comes or goes.
     sk_tree derived[2];
     void (*derive)(struct sk_mergeable *state, sk_slice key, const sk_value *entry, bool add);
@@ -212,8 +215,8 @@ bool sk_operation_key(const sk_operation *operation, sk_slice *key); // which ke
 int sk_mergeable_apply(sk_mergeable *state, const sk_operation *operation, uint64_t wall_ms);
 // Merges a chunk (see sk_walk_next). 0 or SK_EPROTOCOL; pieces before the malformed one are merged then.
 int sk_mergeable_merge(sk_mergeable *state, sk_slice chunk, uint64_t wall_ms);
-// Replaces `out` with each actor's last change that is visible anywhere in the state. Exceeds `seen` after a partial
-// merge.
+// Replaces `out` with each actor's last change that may be visible anywhere in the state. Exceeds `seen` after a
+// partial merge.
 void sk_mergeable_shown(const sk_mergeable *state, sk_vector *out);
 // The state now reflects all changes up to `seen`; and, after a full walk, whatever `base` (may be NULL) says.
 void sk_mergeable_join(sk_mergeable *state, const sk_vector *seen, const sk_vector *base);
@@ -237,9 +240,6 @@ void sk_walk_close(sk_walk *walk); // before the state is freed
 
 // The whole state of one key as one piece: equal states have equal bytes. For comparing.
 void sk_mergeable_export(sk_mergeable *state, sk_slice key, sk_buffer *out);
-
-// What the keys at a place add to `content`. For comparing; O(parts).
-uint64_t sk_mergeable_content_at(sk_mergeable *state, uint64_t place);
 
 uint64_t sk_mergeable_bytes(const sk_mergeable *state); // logical
 void sk_mergeable_check(sk_mergeable *state);           // aborts; O(n)

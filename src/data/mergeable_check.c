@@ -33,25 +33,9 @@ static uint64_t check_parts(sk_mergeable *state, sk_slice key, const sk_head *he
     return content;
 }
 
-uint64_t sk_mergeable_content_at(sk_mergeable *state, uint64_t place)
-{
-    uint64_t content = 0;
-    sk_head head = {0};
-    sk_tree_cursor cursor;
-    sk_slice key;
-    sk_value value;
-    sk_key_seek(&cursor, state, place);
-    while (sk_key_next(&cursor, &key, &value) && sk_place(key) == place) {
-        sk_head_of(&value, &head);
-        content += sk_head_hash(state, key, &head) + check_parts(state, key, &head);
-    }
-    sk_head_deinit(&head);
-    return content;
-}
-
 void sk_mergeable_check(sk_mergeable *state)
 {
-    sk_tree *const trees[] = {&state->keys, &state->parts, &state->index, &state->expiries};
+    sk_tree *const trees[] = {&state->keys, &state->parts, &state->index, &state->expiries, &state->halves};
     for (size_t i = 0; i < sizeof trees / sizeof *trees; i++) sk_tree_check(trees[i]);
     sk_vector_check(&state->seen);
     sk_vector_check(&state->base);

@@ -341,6 +341,7 @@ static int merge_pieces(sk_mergeable *state, sk_reader *reader, const range *bou
         }
         state->cut_place = state->piece.flags & SK_PIECE_LAST ? 0 : sk_place(key);
         sk_piece_merge(state, base, (sk_dot){0}, wall_ms);
+        sk_halves_note(state);
     }
     if (reader->bad) return SK_EPROTOCOL;
     if (bounds->complete) merge_gap(state, at, &from_start, bounds->to_end ? NULL : &bounds->to, true, base, wall_ms);
@@ -384,6 +385,7 @@ void sk_mergeable_settle(sk_mergeable *state, const sk_vector *stable)
     if (!sk_vector_covers(&state->base, &more)) {
         sk_vector_join(&state->base, &more);
         state->settling = 1;
+        sk_halves_settle(state);
     }
     sk_vector_deinit(&more);
 }
@@ -403,6 +405,10 @@ void sk_mergeable_shown(const sk_mergeable *state, sk_vector *out)
         sk_tree_seek(&cursor, &state->index, sk_index_key(&bytes, last.actor, 0, (sk_slice){0}));
     }
     sk_buffer_deinit(&bytes);
+    sk_vector beyond = {0};
+    sk_tree_seek(&cursor, &state->halves, (sk_slice){0});
+    while (sk_half_next(&cursor, &key, &beyond)) sk_vector_join(out, &beyond);
+    sk_vector_deinit(&beyond);
 }
 
 // Drops a key's metadata that base covers. Plain live keys wait for their next change, since rewriting them would

@@ -11,6 +11,9 @@
 // A FULL piece is the key's state: anything that its context covers and that it lacks was removed. A large key is split
 // between parts, marked FIRST and LAST. Any other piece is an operation on one part, and its context names exactly what
 // it removes.
+//
+// A FULL piece that is neither FIRST nor LAST and has no parts changes no key. Its context passes on the key's entry in
+// `halves`. Releases without that tree merge it to no effect.
 enum { SK_PIECE_FULL = 1, SK_PIECE_FIRST = 2, SK_PIECE_LAST = 4, SK_PIECE_FLAGS_END = 8 };
 
 // A part's name within its key: slot and name.
@@ -64,6 +67,12 @@ void sk_field_store(sk_mergeable *state, sk_head *head, sk_slice key, sk_slice f
 uint64_t sk_field_hash(sk_mergeable *state, sk_slice key, sk_slice field, const sk_scalar *scalar);
 bool sk_member_load(const sk_mergeable *state, sk_buffer *buffer, sk_slice key, sk_slice member, sk_dots *out);
 bool sk_field_load(const sk_mergeable *state, sk_buffer *buffer, sk_slice key, sk_slice field, sk_scalar *out);
+
+// The next entry of `halves`, or of a snapshot of it. `out` is replaced.
+bool sk_half_next(sk_tree_cursor *cursor, sk_slice *key, sk_vector *out);
+// Updates `halves` for state->piece, which has just been merged.
+void sk_halves_note(sk_mergeable *state);
+void sk_halves_settle(sk_mergeable *state); // after base has risen
 
 // Merges a piece that has been read into state->piece. `base` of whoever sent it, or NULL; `dot`: the operation's last,
 // or 0.

@@ -4,19 +4,21 @@
 #include "data/mergeable_private.h"
 
 struct sk_walk {
-    sk_tree keys, parts, index; // snapshots; index: of differences alone
+    sk_tree keys, parts, index, halves; // snapshots; index: of differences alone
     sk_vector seen, base, since;
     bool full, finished;
-    sk_dot at;                           // differences: the next entry of the index to look at
-    sk_buffer key;                       // the key under way, or the last one given
-    sk_buffer place;                     // its entry in keys
-    sk_tree_cursor cursor;               // full walk: positioned after that key
-    bool begun;                          // there is such a key
-    bool within;                         // more pieces of that key follow
-    sk_buffer after;                     // its last part given; empty: none
-    sk_head head;                        // of the key under way: its context and how many parts it has
-    sk_slice content;                    // and its scalar and expiry, as they are in keys
-    sk_buffer entry, begin, parts_bytes; // of a piece: what stands before its content, and behind
+    enum { ANNOUNCING, CHANGED, HALVES } stage; // a full walk gives all keys as changed
+    sk_tree_cursor half;                        // the next entry of `halves`
+    sk_dot at;                                  // differences: the next entry of the index to look at
+    sk_buffer key;                              // the key under way, or the last one given
+    sk_buffer place;                            // its entry in keys
+    sk_tree_cursor cursor;                      // full walk: positioned after that key
+    bool begun;                                 // there is such a key
+    bool within;                                // more pieces of that key follow
+    sk_buffer after;                            // its last part given; empty: none
+    sk_head head;                               // of the key under way: its context and how many parts it has
+    sk_slice content;                           // and its scalar and expiry, as they are in keys
+    sk_buffer entry, begin, parts_bytes;        // of a piece: what stands before its content, and behind
     sk_buffer pieces;
 };
 
@@ -25,6 +27,8 @@ sk_walk *sk_walk_open(sk_mergeable *state, const sk_vector *since)
     sk_walk *walk = sk_alloc_zeroed(sizeof *walk);
     walk->keys = sk_tree_snapshot(&state->keys);
     walk->parts = sk_tree_snapshot(&state->parts);
+    walk->halves = sk_tree_snapshot(&state->halves);
+    sk_tree_seek(&walk->half, &walk->halves, (sk_slice){0});
     sk_vector_copy(&walk->seen, &state->seen);
     sk_vector_copy(&walk->base, &state->base);
     walk->full = !since || !sk_vector_covers(since, &state->base);
@@ -54,6 +58,7 @@ void sk_walk_close(sk_walk *walk)
     sk_tree_drop(&walk->keys);
     sk_tree_drop(&walk->parts);
     sk_tree_drop(&walk->index);
+    sk_tree_drop(&walk->halves);
     sk_vector_deinit(&walk->seen);
     sk_vector_deinit(&walk->base);
     sk_vector_deinit(&walk->since);
@@ -117,6 +122,40 @@ static bool next_changed(sk_walk *walk)
         load_head(walk);
         if (is_first(walk, dot)) return true;
     }
+}
+
+// The next entry of `halves` with changes that the peer has not seen.
+static bool next_half(sk_walk *walk, sk_slice *key, sk_vector *beyond)
+{
+    while (sk_half_next(&walk->half, key, beyond)) {
+        if (!sk_vector_covers(&walk->since, beyond)) return true;
+    }
+    return false;
+}
+
+// The next of those keys that the index has not led to.
+static bool next_unindexed(sk_walk *walk)
+{
+    sk_vector beyond = {0};
+    sk_slice key;
+    sk_value value;
+    bool found = false;
+    while (!found && next_half(walk, &key, &beyond)) {
+        if (!sk_tree_get(&walk->keys, sk_key_entry(&walk->place, key), &value)) continue;
+        sk_buffer_clear(&walk->key);
+        sk_buffer_append_slice(&walk->key, key);
+        take_head(walk, value.bytes);
+        found = sk_vector_covers(&walk->since, &walk->head.context.vector);
+    }
+    sk_vector_deinit(&beyond);
+    return found;
+}
+
+static bool next_different(sk_walk *walk)
+{
+    if (walk->stage == CHANGED && next_changed(walk)) return true;
+    walk->stage = HALVES;
+    return next_unindexed(walk);
 }
 
 static bool next_any(sk_walk *walk)
@@ -189,16 +228,41 @@ static void write_bound(sk_buffer *out, bool is_there, sk_slice entry)
     if (is_there) sk_write_sized(out, entry);
 }
 
+// A chunk with one empty piece, for the next entry of `halves`. These come first, because the walk may break off.
+static bool announce_half(sk_walk *walk, sk_buffer *out)
+{
+    sk_context beyond = {0};
+    sk_slice key;
+    bool found = next_half(walk, &key, &beyond.vector);
+    if (found) {
+        size_t prefix = sk_part_prefix(&walk->entry, key).size;
+        sk_slice any = sk_part_key(&walk->entry, key, (sk_part_name){SK_SLOT_SET, sk_slice_make("", 0)});
+        sk_buffer_clear(&walk->begin);
+        sk_piece_write_begin(&walk->begin, SK_PIECE_FULL, key, sk_slice_make(any.data + prefix, any.size - prefix),
+                             &beyond);
+        sk_write_varint(&walk->begin, 0);
+        sk_write_u8(out, 0);
+        sk_vector_write(&walk->base, out);
+        sk_write_sized(out, sk_buffer_slice(&walk->begin));
+    } else {
+        walk->stage = CHANGED;
+        sk_tree_seek(&walk->half, &walk->halves, (sk_slice){0});
+    }
+    sk_context_deinit(&beyond);
+    return found;
+}
+
 bool sk_walk_next(sk_walk *walk, sk_buffer *out, size_t budget)
 {
     SK_ASSERT(!walk->finished);
+    if (walk->stage == ANNOUNCING && announce_half(walk, out)) return true;
     sk_buffer *pieces = &walk->pieces;
     sk_buffer from = {0};
     bool from_key = walk->full && walk->begun;
     sk_buffer_append_slice(&from, sk_buffer_slice(&walk->place));
     sk_buffer_clear(pieces);
     do {
-        if (!walk->within && !(walk->full ? next_any(walk) : next_changed(walk))) {
+        if (!walk->within && !(walk->full ? next_any(walk) : next_different(walk))) {
             walk->finished = true;
             break;
         }

@@ -473,8 +473,6 @@ typedef struct sk_replica_detail {
     bool recorded;           // everything it has seen is in its records, up to status.last
     bool catching_up;        // it is part of the way through a peer's state
     uint64_t partial_merges; // pieces of peers' states that became readable before its version vector covered them
-    uint64_t asks;           // for a peer's state. Each ends the transfer before it
-    uint64_t walks;          // snapshots of its own state that it has begun to send to peers
 } sk_replica_detail;
 
 // What a cache's replica would do with a key of its own accord.

@@ -265,8 +265,6 @@ static sk_replica_detail detail(const sk_replica *replica)
     const sk_crdt_replica *crdt = (const void *)replica;
     sk_replica_detail result = sk_merger_detail(&crdt->core);
     result.catching_up = crdt->core.ask.peer != NULL;
-    result.asks = crdt->core.counts.asks;
-    result.walks = crdt->core.counts.walks;
     result.partial_merges = crdt->counts.chunks_received;
     return result;
 }

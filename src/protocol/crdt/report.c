@@ -133,7 +133,7 @@ static bool has_nobody_more(const sk_crdt_replica *crdt, sk_actor self)
             if (sk_actor_node(told.actor) == sk_actor_node(self) && !sk_vector_has(sk_crdt_seen(crdt), told))
                 return false;
         }
-        // Strays in a large key that was only partly merged show in the digest alone. Let the repair spread them first.
+        // Half a key that an older release has merged shows in the digest alone. Let the repair spread it first.
         if (sk_merger_differs(&crdt->core, &peer->core)) return false;
     }
     return true;

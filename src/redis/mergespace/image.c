@@ -180,8 +180,8 @@ void sk_merge_restore_abort(sk_machine_restore *restore)
 // Trees know where their garbage goes: the state is moved as a whole, and the old one goes with the restore.
 static void move_trees(sk_mergeable *state)
 {
-    sk_tree *const trees[] = {&state->keys,     &state->parts,      &state->index,
-                              &state->expiries, &state->derived[0], &state->derived[1]};
+    sk_tree *const trees[] = {&state->keys,   &state->parts,      &state->index,     &state->expiries,
+                              &state->halves, &state->derived[0], &state->derived[1]};
     for (size_t i = 0; i < sizeof trees / sizeof *trees; i++) trees[i]->garbage = &state->garbage;
 }
 

@@ -2,6 +2,7 @@
 #include "server/command/family.h"
 
 #include "base/alloc.h"
+#include "base/level.h"
 #include "node/client/wait.h"
 #include "server/command/token.h"
 #include "node/engine/durability.h"
@@ -30,6 +31,12 @@ static session_wait *begin(sk_node_call *call, const sk_wait_ops *ops, sk_ns tim
     sk_wait_init(&session->wait, ops, SK_WAIT_TURNS, call->node->env.now + time);
     sk_wait_begin(&session->wait, call->client, call->slot);
     return session;
+}
+
+// Of a mergeable space's replica. Within one life its state only grows.
+static sk_actor life_of(const sk_space *space)
+{
+    return sk_actor_make(space->env->identity.node, space->protocol->status(space->replica).epoch);
 }
 
 // ---- TOKEN ----
@@ -66,6 +73,8 @@ static bool capture(sk_node *node, sk_token *token)
         // is loading.
         if (space->status.loading) sk_vector_copy(&part->seen, space->machine->mergeable->seen(space->machine));
         else space->machine->mergeable->shown(space->machine, &part->seen);
+        bool counted = sk_vector_covers(space->machine->mergeable->seen(space->machine), &part->seen);
+        if (!counted && node->env.level >= SK_LEVEL_6) part->giver = life_of(space);
     }
     token->count = kept;
     return true;
@@ -136,6 +145,7 @@ static bool is_here(sk_node *node, const sk_token_part *part)
     const sk_space *space = sk_spaces_find(&node->spaces, part->space);
     if (space && space->protocol->token == SK_TOKEN_POSITION) return has_reached(space, &part->seen);
     if (!space || space->closing || !space->machine->mergeable || space->status.loading) return false;
+    if (part->giver == life_of(space)) return true;
     return sk_vector_covers(space->machine->mergeable->seen(space->machine), &part->seen);
 }
 

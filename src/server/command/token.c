@@ -2,7 +2,7 @@
 
 #include "base/crc.h"
 
-enum { VERSION = 1, CHECKSUM_SIZE = 4, VECTOR_MAX = 4096 };
+enum { VERSION_PLAIN = 1, VERSION_GIVERS = 2, CHECKSUM_SIZE = 4, VECTOR_MAX = 4096 };
 
 void sk_token_deinit(sk_token *token)
 {
@@ -15,12 +15,15 @@ void sk_token_write(const sk_node *node, const sk_token *token, sk_buffer *text)
 {
     static const char digits[] = "0123456789abcdef";
     sk_buffer bytes = {0};
-    sk_write_u8(&bytes, VERSION);
+    bool givers = false;
+    for (size_t i = 0; i < token->count; i++) givers |= token->parts[i].giver != 0;
+    sk_write_u8(&bytes, givers ? VERSION_GIVERS : VERSION_PLAIN);
     sk_buffer_append(&bytes, node->env.identity.cluster.bytes, sizeof node->env.identity.cluster.bytes);
     sk_write_varint(&bytes, token->count);
     for (size_t i = 0; i < token->count; i++) {
         sk_write_varint(&bytes, token->parts[i].space);
         sk_vector_write(&token->parts[i].seen, &bytes);
+        if (givers) sk_write_u64(&bytes, token->parts[i].giver);
     }
     sk_write_u32(&bytes, sk_crc32c(0, bytes.data, bytes.size));
     for (size_t i = 0; i < bytes.size; i++) {
@@ -54,7 +57,8 @@ static bool decode(sk_slice text, sk_buffer *bytes)
 static int read_parts(const sk_node *node, sk_slice bytes, sk_token *out)
 {
     sk_reader reader = sk_reader_make(bytes);
-    if (sk_read_u8(&reader) != VERSION) return SK_EVERSION;
+    uint8_t version = sk_read_u8(&reader);
+    if (version != VERSION_PLAIN && version != VERSION_GIVERS) return SK_EVERSION;
     size_t id_size = sizeof node->env.identity.cluster.bytes;
     sk_slice cluster = sk_read_bytes(&reader, id_size);
     uint64_t count = sk_read_varint(&reader);
@@ -66,6 +70,7 @@ static int read_parts(const sk_node *node, sk_slice bytes, sk_token *out)
         if (space > UINT32_MAX) return SK_EPROTOCOL;
         part->space = (uint32_t)space;
         sk_vector_read(&part->seen, &reader, VECTOR_MAX);
+        part->giver = version == VERSION_GIVERS ? sk_read_u64(&reader) : 0;
     }
     return sk_reader_done(&reader) ? 0 : SK_EPROTOCOL;
 }

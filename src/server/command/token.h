@@ -6,6 +6,10 @@
 //
 //   text    hexadecimal: bytes, then their CRC-32C, least significant byte first
 //   bytes   version u8 (1), cluster id (16), count varint, then for each space: id varint, vector
+//
+// A node can show changes that no node's vector counts, if their sender died in mid-transfer. A token with such changes
+// names the life of the replica that gave it, which can thus accept it. That is version 2, from level 6 on: each
+// vector is followed by that actor as a u64, or 0.
 #ifndef SK_NODE_TOKEN_H
 #define SK_NODE_TOKEN_H
 
@@ -18,6 +22,7 @@ enum { SK_TOKEN_SIZE_MAX = 64 * 1024 };
 typedef struct sk_token_part {
     uint32_t space;
     sk_vector seen;
+    sk_actor giver;  // 0: not named
     uint64_t number; // while it is made: the record that must be on disk
 } sk_token_part;
 
