@@ -311,6 +311,14 @@ sk_denial sk_acl_check(const sk_user *user, const sk_key_scope *scope, const sk_
     return closest;
 }
 
+bool sk_acl_allows_command(const sk_user *user, const sk_command *command)
+{
+    for (size_t i = 0; i < user->selector_count; i++) {
+        if (allows_command(&user->selectors[i], &(sk_request){.command = command})) return true;
+    }
+    return false;
+}
+
 bool sk_acl_allows_found(const sk_user *user, const sk_key_scope *scope, const sk_command *command, sk_slice key,
                          sk_pattern_filter *counts)
 {

@@ -46,6 +46,7 @@ sk_denial sk_acl_check(const sk_user *user, const sk_key_scope *scope, const sk_
 typedef bool sk_pattern_filter(sk_slice pattern);
 bool sk_acl_allows_found(const sk_user *user, const sk_key_scope *scope, const sk_command *command, sk_slice key,
                          sk_pattern_filter *counts);
+bool sk_acl_allows_command(const sk_user *user, const sk_command *command);           // for some key or other
 bool sk_acl_reads_all_keys(const sk_user *user, const sk_key_scope *scope);           // by some command or other
 bool sk_acl_writes_key(const sk_user *user, const sk_key_scope *scope, sk_slice key); // likewise; without the prefix
 bool sk_acl_allows_channel(const sk_user *user, sk_slice name, bool is_pattern);

@@ -17,9 +17,18 @@ bool sk_acl_is_administrator(const sk_user *user)
     return false;
 }
 
+static bool may_store_keys(const sk_user *user)
+{
+    static const char *const ways[] = {"set", "hset", "lpush", "rpush", "sadd", "zadd", "xadd"};
+    for (size_t i = 0; i < sizeof ways / sizeof *ways; i++) {
+        if (sk_acl_allows_command(user, sk_command_find(sk_slice_text(ways[i])))) return true;
+    }
+    return false;
+}
+
 bool sk_acl_is_program(const sk_user *user)
 {
-    return user && !user->unrestricted &&
+    return user && !user->unrestricted && may_store_keys(user) &&
            !sk_text_begins(sk_slice_text(user->name), sk_slice_text(SK_CONNECTOR_USER)) &&
            !sk_acl_is_administrator(user);
 }
