@@ -35,14 +35,14 @@ typedef struct space_survey {
     bool has_ceilings, replays;
 } space_survey;
 
-static space_survey survey_of(const sk_spaces *spaces, bool with_bytes)
+static space_survey survey_of(const sk_spaces *spaces)
 {
     space_survey found = {0};
     for (size_t i = 0; i < spaces->count; i++) {
         const sk_keyspace *keyspace = covered(spaces->list[i]);
         if (!keyspace) continue;
         found.count++;
-        found.bytes += with_bytes ? sk_ceiling_bytes(keyspace) : 0;
+        found.bytes += sk_ceiling_bytes(keyspace);
         found.has_ceilings |= sk_ceiling_of(keyspace) != 0;
         found.replays |= sk_space_replays(spaces->list[i]);
     }
@@ -60,9 +60,10 @@ static uint64_t ceiling_for(uint64_t bytes, const space_survey *all, uint64_t le
 }
 
 // Orders the ceilings that are missing, or lifts those that exist. Returns whether there were any.
-static bool order_ceilings(const sk_spaces *spaces, bool are_wanted, uint64_t left, uint64_t reserve)
+static bool order_ceilings(const sk_spaces *spaces, const space_survey *all, bool are_wanted, uint64_t left,
+                           uint64_t reserve)
 {
-    space_survey all = {0};
+    bool were_any = false;
     sk_buffer entry = {0};
     for (size_t i = 0; i < spaces->count; i++) {
         sk_space *space = spaces->list[i];
@@ -70,13 +71,13 @@ static bool order_ceilings(const sk_spaces *spaces, bool are_wanted, uint64_t le
         if (!keyspace || !sk_space_leads(space) || are_wanted == (sk_ceiling_of(keyspace) != 0)) continue;
         // A new leader's log may hold a ceiling already, and more data.
         if (space->applied_epoch != space->status.epoch && !sk_engine_is_settled(sk_engine_of(space))) continue;
-        if (!all.count) all = survey_of(spaces, true);
+        were_any = true;
         sk_buffer_clear(&entry);
-        sk_ceiling_write(&entry, are_wanted ? ceiling_for(sk_ceiling_bytes(keyspace), &all, left, reserve) : 0);
+        sk_ceiling_write(&entry, are_wanted ? ceiling_for(sk_ceiling_bytes(keyspace), all, left, reserve) : 0);
         sk_engine_order_first(sk_engine_of(space), sk_buffer_slice(&entry));
     }
     sk_buffer_deinit(&entry);
-    return all.count;
+    return were_any;
 }
 
 // ---- Who is short ----
@@ -120,16 +121,21 @@ void sk_headroom_turn(sk_headroom *headroom, sk_engines *engines, sk_health *hea
     if (env->now < headroom->look_at && clients->memory <= headroom->look_above) return;
     const sk_spaces *spaces = engines->spaces;
     bool is_on = sk_site_is_protected(&spaces->cache.known) && !env->identity.witness;
-    uint64_t left = is_on && env->host->ops->memory_free ? env->host->ops->memory_free(env->host) : UINT64_MAX;
-    uint64_t reserve = reserve_of(env), ahead = sk_minus(left, reserve / 2);
-    space_survey all = survey_of(spaces, false);
-    judge_self(headroom, health, left,
+    space_survey all = survey_of(spaces);
+    uint64_t reserve = reserve_of(env);
+    // If programs hold little, something else has taken the memory, and to stop them would help nobody.
+    bool hold_much = all.bytes > reserve / 16;
+    bool asks = is_on && env->host->ops->memory_free && (hold_much || clients->memory > reserve / 8);
+    uint64_t left = asks ? env->host->ops->memory_free(env->host) : UINT64_MAX;
+    uint64_t ahead = is_on && !asks ? 0 : sk_minus(left, reserve / 2);
+    judge_self(headroom, health, hold_much ? left : UINT64_MAX,
                is_on && all.has_ceilings && all.replays && env->now < env->started + replay_max);
 
     enum memory_need need = is_on ? need_of_site(health) : HAS_ROOM;
     engines->is_memory_short = need == IS_SHORT;
     headroom->is_watchful = all.has_ceilings || need == IS_SHORT;
-    if (need != UNSURE && env->now >= headroom->order_at && order_ceilings(spaces, need == IS_SHORT, left, reserve))
+    if (need != UNSURE && env->now >= headroom->order_at &&
+        order_ceilings(spaces, &all, need == IS_SHORT, left, reserve))
         headroom->order_at = env->now + order_pause;
     if (left < reserve) sk_clients_shed_programs(clients, (size_t)(left > reserve / 4 ? left / 2 : reserve / 8));
 

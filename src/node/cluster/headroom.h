@@ -1,8 +1,9 @@
 // Keeps programs from taking the last memory of a protected site (docs/reference/limits.md#when-memory-runs-short).
 //
-// A node is *short* of memory while less than its *reserve* is really free. The leader of each space then orders a
-// *ceiling* for the programs' data there (redis/keyspace/ceiling.h), a little above what they hold. It does so too if no
-// majority would be left without the members that are short. A node that is short also closes programs' largest connections.
+// A node is *short* of memory while less than its *reserve* is really free, and programs hold more than a sixteenth of
+// that. The leader of each space then orders a *ceiling* for the programs' data there (redis/keyspace/ceiling.h), a little
+// above what they hold. It does so too if no majority would be left without the members that are short. A node without
+// its reserve also closes programs' largest connections.
 //
 // Invariants
 //   H1  A ceiling never moves. It is lifted once there is room, so a later one again begins with about the reserve free.
