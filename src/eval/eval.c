@@ -113,6 +113,7 @@ static void run_one(sk_eval_run *run, sk_slice command, sk_reply *reply)
     sk_request_read read;
     sk_request_read_begin(&read, command);
     const sk_command *row = read.request.command;
+    run->has_ceiling = row && run->setup->has_ceiling;
     sk_buffer notes[SK_PART_COUNT] = {0};
     bool guarded = row && !strncmp(row->name, "function|", strlen("function|")), done = row != NULL;
     for (size_t i = 0; i < SK_PART_COUNT; i++) {
@@ -127,6 +128,12 @@ static void run_one(sk_eval_run *run, sk_slice command, sk_reply *reply)
     }
     sk_request_read_end(&read);
     sk_eval_check_limits(run, reply->out->size);
+}
+
+// False: the error has been replied.
+static bool is_below_ceiling(const sk_eval_run *run, sk_slice request, sk_reply *reply)
+{
+    return !run->setup->has_ceiling || !sk_ceiling_refuses(run->keyspace, request, reply);
 }
 
 static void run_each(sk_eval_run *run, sk_transaction *transaction, sk_reply *reply)
@@ -145,8 +152,7 @@ static void run_once(sk_eval_run *run, sk_transaction *entry, sk_reply *reply)
 {
     sk_once_run once = {.keyspace = run->keyspace, .edit = edit, .owner = run};
     if (!sk_once_begin(&once, &run->setup->context, entry, reply->out)) return;
-    if (!run->setup->has_ceiling || !sk_ceiling_refuses(run->keyspace, once.command, reply))
-        run_one(run, once.command, reply);
+    if (is_below_ceiling(run, once.command, reply)) run_one(run, once.command, reply);
     if (!run->cancelled) sk_once_end(&once, reply->out);
 }
 
@@ -203,9 +209,9 @@ bool sk_eval(const sk_eval_setup *setup, sk_slice request, sk_buffer *entry)
     } else {
         begin_entry(setup, entry, &answer);
         if (sk_prepared_blocks(run.keyspace, request)) sk_buffer_append_text(&answer, SK_REPLY_LOCKED);
-        else if (several) run_each(&run, &transaction, &reply);
-        else if (wrapped) run_once(&run, &transaction, &reply);
-        else run_one(&run, request, &reply);
+        else if (several && is_below_ceiling(&run, request, &reply)) run_each(&run, &transaction, &reply);
+        else if (wrapped && !several) run_once(&run, &transaction, &reply);
+        else if (!wrapped && is_below_ceiling(&run, request, &reply)) run_one(&run, request, &reply);
     }
     size_t after = fork->ops->memory(fork), change = after > before ? after - before : before - after;
     bool large = run.keyspace->outgrew || run.read_size > READ_SIZE_LARGE || (!several && change > CHANGE_LARGE);

@@ -294,7 +294,7 @@ static void run_call(sk_eval_run *run, const sk_command *row, size_t argc, const
         sk_reply_error(&reply, SK_ERR_FOREIGN_KEY);
     else if (run->read_only && !(row->flags & SK_COMMAND_READ))
         sk_reply_error(&reply, "ERR Write commands are not allowed from read-only scripts.");
-    else if (!run->setup->has_ceiling || run->admitted ||
+    else if (!run->has_ceiling || run->admitted ||
              !sk_ceiling_refuses(run->keyspace, sk_buffer_slice(&run->scratch), &reply))
         sk_eval_command(run, row, sk_buffer_slice(&run->scratch), &reply);
     sk_eval_check_limits(run, 0);
@@ -431,7 +431,7 @@ bool sk_eval_script(sk_eval_run *run, const sk_request *request, sk_script_run *
     script->resp = reply->resp;
     script->world = sk_eval_world(run);
     uint64_t steps = 0, bytes_before = sk_keyspace_bytes(run->keyspace);
-    uint64_t programs_before = run->setup->has_ceiling ? sk_ceiling_bytes(run->keyspace) : 0;
+    uint64_t programs_before = run->has_ceiling ? sk_ceiling_bytes(run->keyspace) : 0;
     size_t before = reply->out->size;
     // A text of the default space may be dropped while a long run pauses.
     sk_slice borrowed = script->text;

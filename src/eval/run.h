@@ -24,6 +24,7 @@ typedef struct sk_eval_run {
     uint64_t end_cpu_ms;     // for the whole request; 0: not read yet
     uint64_t flash_failures; // when it began (redis/keyspace/flash.h)
     bool admitted;           // writes go on although the space is full
+    bool has_ceiling;        // as in the setup, but false for a part's order, such as a rule's step
     bool read_only;          // the script that runs
     bool cancelled;          // nothing of it is to take effect,
     sk_buffer error;         // and this is the reply

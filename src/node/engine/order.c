@@ -21,6 +21,7 @@
 #include "node/space/other_times.h"
 #include "node/space/timekeeper.h"
 #include "protocol/byzantine.h"
+#include "redis/commit/step.h"
 #include "redis/keyspace/ceiling.h"
 #include "redis/transaction.h"
 
@@ -439,10 +440,14 @@ static void order_long(sk_engine *engine)
     sk_engine_refuse(engine, &envelope, SK_EBUSY);
 }
 
-// True: space->reply has what to order in its place.
-static bool is_turned_back(sk_space *space, const sk_script_waiting *waiting)
+// True: space->reply has what to order in its place. That ends the batch, and the next script waits for a commit. So
+// what joins a batch meets the ceiling on its fork, except for a step of a commit, which is ordered as it came.
+static bool is_turned_back(sk_space *space, const sk_script_waiting *waiting, bool joins)
 {
-    if (!waiting->gives_way) return is_denied(space, &waiting->envelope) || is_above_ceiling(space, &waiting->envelope);
+    const sk_envelope *envelope = &waiting->envelope;
+    bool is_judged_later = joins && !sk_commit_step_read(envelope->command, &(sk_commit_step){0});
+    if (!waiting->gives_way)
+        return is_denied(space, envelope) || (!is_judged_later && is_above_ceiling(space, envelope));
     sk_buffer_clear(&space->reply);
     sk_buffer_append_text(&space->reply, SK_REPLY_GAVE_WAY);
     return true;
@@ -472,7 +477,7 @@ void sk_engine_order_waiting(sk_engine *engine)
         const sk_envelope *first = &waiting->envelope;
         bool joins = batch.machine && !(first->flags & SK_ENVELOPE_CONTROL) && first->command.size <= BATCHED_SIZE_MAX;
         if ((must_catch_up(space, first) && !sk_engine_is_settled(engine)) || awaits_ceiling(engine, first)) break;
-        bool denied = is_turned_back(space, waiting);
+        bool denied = is_turned_back(space, waiting, joins);
         bool runs = !denied && (joins || is_script(space, first));
         if (runs && !batch.machine && !sk_engine_is_settled(engine)) break;
         if (runs && !sk_engines_have_time(engine->all)) break;
