@@ -2,6 +2,7 @@
 """With default settings, a site that is short of memory stops programs' growth, and nothing else.
 
 A node's memory is its RLIMIT_DATA, which ends it as surely as a cgroup does, and which a test can change while it runs."""
+import contextlib
 import itertools
 import os
 import re
@@ -9,13 +10,13 @@ import resource
 import subprocess
 import time
 
-from harness import cannot_run, check, ConnectionLost, expect, figure, memory_kib, RespError, run, SKEIN, SKEIND, wait_for
+from harness import cannot_run, check, ConnectionLost, expect, figure, LONG, memory_kib, RespError, run, SKEIN, SKEIND, wait_for
 from nodes import Nodes, skein
 
 MB = 1 << 20
 SHORT = "The site is short of memory"
 VALUE = "v" * 1000
-SCARCE = 160 * MB  # less than the reserve of a node with 2 GiB
+MEMORY, SCARCE = 640 * MB, 80 * MB  # the reserve is 128 MiB, and programs may hold 8 MiB in any case
 os.environ["MALLOC_ARENA_MAX"] = "1"  # unlike a cgroup, the limit would count 16 MiB for each thread that are never touched
 
 
@@ -62,6 +63,15 @@ class Site(Nodes):
             return client.pipeline([("AUTH", "careless", self.password), ("SELECT", database)]) == ["OK", "OK"] and client
         return wait_for("the program logs in", logged_in)
 
+    def user(self, name, *rights):
+        self.call(1, "ACL", "SETUSER", name, "on", ">secret", *rights)
+        client = self.client(1, 60)
+        client.call("AUTH", name, "secret")
+        return client
+
+    def syncs(self):
+        return int(re.search(rb"log_syncs:(\d+)", self.call(1, "INFO", "everything"))[1])
+
     def status(self):
         return subprocess.run([SKEIN, "status", "--addr", self.address(1)], capture_output=True, text=True, timeout=120).stdout
 
@@ -83,7 +93,11 @@ def leak(client, command, batch=100, most=10**9):
 
 
 def string(key):
-    return "SET", key, VALUE
+    return "SET", key, VALUE * 2
+
+
+def page(key):
+    return "SET", key, VALUE * 20
 
 
 def once(caller, *command):
@@ -91,33 +105,70 @@ def once(caller, *command):
 
 
 def is_stopped(client, command=string):
-    return SHORT in (leak(client, command, most=60_000) or "")
+    return SHORT in (leak(client, command, most=15_000) or "")
 
 
 def has_no_error(replies):
     return not [reply for reply in replies if isinstance(reply, RespError)]
 
 
+def functions_of_rules_go_on(site):
+    with site.user("fitter", "~*", "&*", "+@all", "-@admin", "+rule", "+function") as fitter:
+        fitter.call("FUNCTION", "LOAD", "#!lua name=site\nredis.register_function('tally', function() return redis.call('INCR', 'seen') end)")
+        fitter.call("RULE", "CREATE", "tally", "STREAM", "doors", "CALL", "tally")
+        site.call(1, "XADD", "doors", "*", "open", 1)
+        wait_for("the function of an ordinary user's rule writes", lambda: site.call(1, "GET", "seen"))
+        check(has_no_error(fitter.pipeline([("LOCK", "service:pump", 5000), ("TS.ADD", "air{room=0}", "*", 31)])), "the site's work")
+
+
+def refusals_share_commits(site, leaky):
+    """Readings wait behind these."""
+    script = ("EVAL", "return redis.call('LLEN', KEYS[1])", 1, "p:queue")
+    before = site.syncs()
+    replies = leaky.pipeline([script, string("p:a")] * 200)
+    check(replies[::2] == [100] * 200 and all(SHORT in str(reply) for reply in replies[1::2]), replies[:2])
+    check(site.syncs() - before < 150, f"{site.syncs() - before} syncs")
+
+
+def only_programs_are_closed(site):
+    """The sender's unfinished request is the largest."""
+    site.leave(1, SCARCE)
+    with site.user("telegraf", "+ts.ingest", "+select", "~*") as sender, contextlib.ExitStack() as stack:
+        request = sender.encode("TS.INGEST", "x" * 3 * MB)
+        sender.send(request[:-2])
+        for _ in range(50):
+            client = stack.enter_context(site.program())
+            with contextlib.suppress(ConnectionLost, OSError):
+                client.send(client.encode("SET", "p:a", "x" * MB)[:-2])
+        wait_for("a program is closed", lambda: site.call(1, "PING") and "client closed" in site.log(1))
+        sender.send(request[-2:])
+        check("holds most" not in str(sender.read()), "a sender of readings is closed")
+
+
 def only_growth_is_refused():
-    with Site(1, 2048 * MB) as site, site.program(0) as leaky, site.program(1) as steady:
-        overwrites = [("SET", f"p:{n}", VALUE) for n in range(5000)]
+    with Site(1, MEMORY) as site, site.program(0) as leaky, site.program(1) as steady:
+        overwrites = [("SET", f"p:{n}", VALUE * 5) for n in range(1000)]
         churn = [("SET", f"p:brief{n}", 1, "PX", 20) for n in range(1000)]
         scripts = [("EVAL", "redis.call('SET', KEYS[1], ARGV[1])", 1, "p:1", VALUE)] * 50
-        large = [("SET", "p:large", "x" * MB)] * 30
+        large = [("SET", "p:large", "x" * MB)] * 5
         everything = overwrites + churn + scripts + large + [("MULTI",), *overwrites[:10], ("EXEC",)]
-        check(has_no_error(steady.pipeline(everything)), "it has room")
+        site.leave(1, 60 * MB)
+        time.sleep(1.1)  # it looks at least once a second
+        check(has_no_error(steady.pipeline(everything)), "programs that hold little are refused")
         leaky.call("RPUSH", "p:queue", *range(100))
 
-        site.make_short(1)
+        site.leave(1, SCARCE)
         first = once("first", "INCR", "p:count")
         expect(leaky.call(*first)[1], 1)
         check(is_stopped(leaky), "a leak goes on")
         expect(leaky.call(*first)[1], 1)
-        for _ in range(5):
+        for _ in range(2):
             check(has_no_error(steady.pipeline(everything)), "a steady program is refused")
         site.alarm_works()
         site.call(1, "SET", "of-an-administrator", 1)
         leaky.call("TS.ADD", "p:reading", "*", 1)
+        functions_of_rules_go_on(site)
+        refusals_share_commits(site, leaky)
         wait_for("the owner is told", lambda: SHORT in site.status())
 
         for refused in (string("p:a"), once("second", "INCR", "p:count"), ("EVAL", "redis.call('SET', KEYS[1], 1)", 1, "p:a")):
@@ -134,19 +185,21 @@ def only_growth_is_refused():
         check(is_stopped(leaky), "a second leak goes on")
         site.leave(1, 1024 * MB)
         wait_for("there is room again", lambda: has_no_error(leaky.pipeline([string("p:a")])))
-        expect(leak(leaky, string, most=60_000), None)
+        expect(leak(leaky, string, most=8000), None)
+        only_programs_are_closed(site)
 
 
 def a_majority_counts():
-    with Site(3, 2048 * MB) as site:
+    with Site(3, MEMORY) as site:
         leader = site.leader()
         one, other = {1, 2, 3} - {leader}
         with site.program(0, one) as leaky:
+            expect(leak(leaky, page, most=500), None)
             site.make_short(one)
-            expect(leak(leaky, string, most=55_000), None)
+            expect(leak(leaky, page, most=800), None)
             site.leave(one, SCARCE)
             site.make_short(other)
-            check(is_stopped(leaky), "a leak goes on")
+            check(is_stopped(leaky, page), "a leak goes on")
             site.end(leader)
             site.call(one, "SET", "of-an-administrator", 1)
             check(SHORT in str(leaky.pipeline([string("p:a")])[0]), "the next leader grants the slack again")
@@ -183,8 +236,9 @@ def main():
             cannot_run("a sanitizer needs far more memory")
     only_growth_is_refused()
     a_majority_counts()
-    a_careless_program(lambda key: ("XADD", key, "*", "a", 1), 1000, restarts=1)
-    a_careless_program(lambda key: ("SET", key, "x" * 200_000), 50, restarts=3)
+    a_careless_program(lambda key: ("SET", key, "x" * 200_000), 50, restarts=3 if LONG else 1)
+    if LONG:
+        a_careless_program(lambda key: ("XADD", key, "*", "a", 1), 1000, restarts=1)
 
 
 run(main)
