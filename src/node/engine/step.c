@@ -124,19 +124,19 @@ static void start_waiting_fetch(sk_engine *engine)
 }
 
 // The log is read faster than it is applied, and would pile up in the backlogs: a node could not start in the memory that
-// it ran in. So it replays one piece at a time, of the space with the lowest id.
+// it ran in. So a space reads its next piece when neither it nor a space with a lower id has one. It never waits for a
+// higher id: one piece of a program's costly writes may take minutes, and readings and alarms come first.
 static void start_replay(const sk_engines *engines)
 {
-    sk_engine *first = NULL;
     for (size_t i = 0; i < engines->spaces->count; i++) {
         sk_engine *engine = sk_engine_of(engines->spaces->list[i]);
         const fetch *one = last_fetch(engine);
         if (engine->space.closing) continue;
         if (engine->backlog.waiting.count && !engine->backlog.halted && sk_space_replays(&engine->space)) return;
-        if (one && one->is_replay && !one->waits) return;
-        if (one && one->waits && !first) first = engine;
+        if (!one || !one->is_replay) continue;
+        start_waiting_fetch(engine);
+        return;
     }
-    if (first) start_waiting_fetch(first);
 }
 
 bool sk_engine_is_fetching(const sk_engine *engine)
