@@ -72,6 +72,11 @@ static void order_leases(sk_engine *engine)
     sk_buffer_deinit(&orders);
 }
 
+static bool waits_to_replay(const sk_engine *engine)
+{
+    return !sk_list_empty(&engine->fetches) && !sk_engine_is_fetching(engine);
+}
+
 static void turn(sk_engine *engine)
 {
     sk_space *space = &engine->space;
@@ -104,7 +109,7 @@ static void turn(sk_engine *engine)
     sk_behind_turn(engine);
     sk_meter_turn(&engine->meter, space, &engine->all->commits);
     sk_engine_release_log(engine);
-    sk_relog_turn(engine);
+    if (!waits_to_replay(engine)) sk_relog_turn(engine); // it is not stalled, and will soon take a snapshot
     sk_forward_flush(&engine->pending.forwards);
 }
 
@@ -119,8 +124,7 @@ static sk_ns deadline(sk_engine *engine)
     if (space->scripts.waiting.count && !held && sk_engine_is_settled(engine)) return engine->env->now;
     sk_ns at = sk_earlier(space->protocol->deadline(space->replica), held ? held : SK_NEVER);
     // Its replay waits for another space's, which may halt or close without a word.
-    if (!sk_list_empty(&engine->fetches) && !sk_engine_is_fetching(engine))
-        at = sk_earlier(at, engine->env->now + SK_S);
+    if (waits_to_replay(engine)) at = sk_earlier(at, engine->env->now + SK_S);
     at = sk_earlier(at, sk_pending_deadline(&engine->pending));
     at = sk_earlier(at, sk_space_clock_deadline(&space->clock));
     at = sk_earlier(at, sk_timekeeper_deadline(space));
