@@ -9,7 +9,7 @@
 enum { STATE_RECOVERING = 1, STATE_BY_NUMBER = 2, STATE_COUNTED = 4, STATE_SIZE = 12, STATE_SIZE_WITNESS = 28 };
 enum { WARY_ATTEMPTS = 8 }; // enough for a reluctant peer with longer timeouts to stand (election.c)
 // All spaces recover at once, and a node must start in the memory that it ran in. The rest is read back to be applied.
-enum { RECOVERED_BYTES_MAX = 256 * 1024 };
+enum { RECOVERED_BYTES_MAX = 256 * 1024 }; // or half of a small window, such as the simulator's
 
 // State record: vote u8, flags u8, then optionally the longest lease granted in ms (u16) and the mark voted for (u64).
 // A witness adds the index and term of the stored configuration (u64 each).
@@ -77,7 +77,7 @@ static void recover_entry(sk_raft_replica *raft, const sk_record *record)
     sk_raft_log_append(log, record->epoch, record->number, record->payload)->configuration = configuration;
     if (configuration) sk_raft_seats_add(&raft->seats, log->last, record->payload);
     sk_raft_log_durable(log, record->number);
-    sk_raft_log_trim(log, log->durable, RECOVERED_BYTES_MAX);
+    sk_raft_log_trim(log, log->durable, (size_t)sk_raft_earlier(RECOVERED_BYTES_MAX, log->bytes_max / 2));
     raft->hole = false; // all above it is replaced
 }
 
