@@ -131,7 +131,7 @@ static void start_replay(const sk_engines *engines)
     for (size_t i = 0; i < engines->spaces->count; i++) {
         sk_engine *engine = sk_engine_of(engines->spaces->list[i]);
         const fetch *one = last_fetch(engine);
-        if (engine->space.closing) continue;
+        if (engine->space.closing || engine->space.rehearsal) continue; // a long entry delays only its own space
         if (engine->backlog.waiting.count && !engine->backlog.halted && sk_space_replays(&engine->space)) return;
         if (!one || !one->is_replay) continue;
         start_waiting_fetch(engine);
