@@ -272,6 +272,10 @@ void sk_gaps_weigh_input(const sk_rule_gaps *gaps, const sk_keyspace *site, cons
     else input->gap.resumed_ms = gaps->protects ? 0 : resumed_ms;
     if (is_meter && !gaps->only_starts && resumed_ms && awaits_length(site, selector->look_back_ms))
         input->gap.counts_from = resumed_ms;
+    uint64_t lag_ms = sk_minus(input->verdict.since_ms, input->verdict.reading.time);
+    if (lag_ms <= SK_STALE_AGE_MS || input->is_missing) return;
+    if (gaps->protects) input->evidence.lag_ms = sk_min(lag_ms, selector->look_back_ms); // E9 of state/evidence.h
+    else if (gaps->only_starts && !selector->counts) input->gap.lag_ms = input->lag_ms + (int64_t)lag_ms; // G7
 }
 
 void sk_gaps_follow_input(const sk_rule_gaps *gaps, const sk_rule *rule, const sk_condition_selector *selector,

@@ -31,6 +31,7 @@
 //   G7  A rule that only starts something is tried without what its inputs had before a seam (E8 of state/evidence.h),
 //       or a meter before a gap longer than the look-back. A result begins only if it is given both ways. A critical
 //       rule's alarm does not wait for that, but its start does (state/outdated.h).
+//       In that trial, the look-back of an input whose clock is behind is whole, and ends at that clock's present.
 //   G8  Of what a meter has used in a gap, a look-back gets only its share by time. Across a seam that share is not known.
 //       A stop then gets none while a confirmation may yet tell it, and afterwards all, if it looks back so far.
 //   G9  A rule that only starts something, or whose safe word stops the machine that it starts, is also tried with each

@@ -134,7 +134,7 @@ static void note_doubts(sk_rule_values *self, const sk_rule *rule, const sk_watc
         doubts.evidence = sk_evidence_shifted(input->evidence, (uint64_t)input->lag_ms);
     doubts.deletions = sk_deletion_doubts_of(&self->gaps, input, wall_ms);
     if (doubts.flags || doubts.renewed_ms || doubts.evidence.heard_ms || doubts.evidence.whole_ms ||
-        doubts.deletions.deleted_ms || doubts.deletions.reported_ms)
+        doubts.evidence.lag_ms || doubts.deletions.deleted_ms || doubts.deletions.reported_ms)
         sk_rule_values_add_doubts(self, input, doubts);
 }
 
@@ -417,9 +417,12 @@ static void note_resumption(sk_rule_values *self, const sk_watched_input *input)
 {
     if (self->trial == SK_TRIAL_OUTAGE && self->condition->selectors[input->selector].lack > SK_LACK_ON_ONE_SIDE)
         return;
-    if (!(input->gap.resumed_ms || input->gap.counts_from) || input->is_idle || self->replays) return;
-    sk_ordered_put(&self->gapped, sk_values_gapped_key(input->key, input->selector), &input->gap, sizeof input->gap);
-    if (input->gap.resumed_ms) self->trials |= SK_TRIAL_RESUMED;
+    sk_input_gap gap = input->gap;
+    if (!(gap.resumed_ms || gap.counts_from || gap.lag_ms) || input->is_idle || self->replays) return;
+    if (gap.resumed_ms || gap.lag_ms) self->trials |= SK_TRIAL_RESUMED;
+    if (self->trial != SK_TRIAL_RESUMED) gap.lag_ms = 0;
+    if (gap.resumed_ms || gap.counts_from || gap.lag_ms)
+        sk_ordered_put(&self->gapped, sk_values_gapped_key(input->key, input->selector), &gap, sizeof gap);
 }
 
 // The share of downtime.h. A rule that switches has G8, and meters that are weighed against each other have H9.

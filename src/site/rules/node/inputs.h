@@ -33,8 +33,8 @@ typedef struct sk_input_edge {
 typedef struct sk_input_gap {
     uint64_t resumed_ms;  // G7: the first reading after it; 0: there is no trial
     uint64_t counts_from; // G8: what a meter has used in it before then is left out; 0: nothing is
-    int64_t lag_ms;       // in the trial of G9, the look-back ends so much earlier; 0: it is not moved
-    uint64_t lasts_from;  // in that trial, the reading at this time goes on holding; 0: none does
+    int64_t lag_ms;       // in the trials of G7 and G9, the look-back ends so much earlier; 0: it is not moved
+    uint64_t lasts_from;  // in the trial of G9, the reading at this time goes on holding; 0: none does
 } sk_input_gap;
 
 // The zeros that a counter shows (zeros.h), by its own clock. Zeroed while it shows anything else.

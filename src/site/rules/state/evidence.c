@@ -292,6 +292,7 @@ void sk_evidence_merge(sk_evidence *all, const sk_evidence *more)
     all->due_ms = earlier_of(all->due_ms, more->due_ms);
     all->gap_ms = earlier_of(all->gap_ms, more->gap_ms);
     all->pause_ms = sk_rule_later(all->pause_ms, more->pause_ms);
+    all->lag_ms = sk_rule_later(all->lag_ms, more->lag_ms);
     all->whole_ms = sk_rule_later(all->whole_ms, more->whole_ms);
     all->borne_out_ms = sk_rule_later(all->borne_out_ms, more->borne_out_ms);
 }
@@ -317,6 +318,7 @@ enum sk_truth_cause sk_evidence_cause_of_beginning(const sk_evidence *evidence, 
 
 bool sk_evidence_witnesses_end(const sk_evidence *evidence, uint64_t held_ms, uint64_t now_ms)
 {
+    if (evidence->lag_ms && now_ms <= held_ms + evidence->lag_ms) return false;
     return is_whole(evidence, now_ms) && (!evidence->heard_ms || evidence->heard_ms > held_ms);
 }
 
@@ -330,7 +332,7 @@ enum sk_truth_cause sk_evidence_cause_of_end(const sk_evidence *evidence, uint64
 // As for a silent sensor, the grace begins when its next reading is overdue.
 uint64_t sk_evidence_patience(const sk_evidence *evidence, uint64_t grace_ms)
 {
-    return evidence->pause_ms + (grace_ms ? grace_ms : SK_RULE_UNKNOWN_MS);
+    return evidence->lag_ms + evidence->pause_ms + (grace_ms ? grace_ms : SK_RULE_UNKNOWN_MS);
 }
 
 uint64_t sk_rule_holds_since(const sk_keyspace *keyspace, uint64_t rule, sk_slice subject)

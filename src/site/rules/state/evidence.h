@@ -24,6 +24,8 @@
 //   E7  A condition that holds again while its end is withheld is renewed, so that waiting never costs a stop or an alarm.
 //   E8  A rule that only *starts* something begins across a seam only if the readings since then say so by themselves. It
 //       does not end for want of them: that would resolve its alarm, and its return would undo a person's stop.
+//   E9  A query's look-back ends at the present, so it loses readings early if their clock is behind. An end is witnessed
+//       only when that time has been made up.
 #ifndef SK_SITE_RULES_STATE_EVIDENCE_H
 #define SK_SITE_RULES_STATE_EVIDENCE_H
 
@@ -43,6 +45,7 @@ typedef struct sk_evidence {
     uint64_t last_gap_ms;  // the last reading before the latest of them, for one input and by its clock
     uint64_t whole_ms;     // when those gaps cease to matter; 0: there are none
     uint64_t borne_out_ms; // a condition that still holds at this time does not rest on the gaps
+    uint64_t lag_ms;       // E9: by so much a query's look-back is shorter than it should be
     bool is_of_events;     // the readings come at no fixed pace, or only say that something has happened
 } sk_evidence;
 
