@@ -257,9 +257,10 @@ static enum sk_steadiness note_steadiness(const sk_rule_view *view, const sk_ser
 {
     sk_rule_track *track = view->track;
     sk_device_write recent = {track->written, track->written_at}, write = {event->to, sk_rule_later(view->clock_ms, 1)};
-    if (is_old) return sk_steadiness_of(&track->old, recent, write);
-    track->old = (sk_old_writes){0};
-    return SK_UNSTEADY;
+    if (!is_old) track->old = (sk_old_writes){0};
+    enum sk_steadiness steadiness = is_old ? sk_steadiness_of(&track->old, recent, write) : SK_UNSTEADY;
+    bool may_start = starts(view) && (!holds_alarm(track) || (track->flags & SK_TRACK_DOUBTED));
+    return steadiness == SK_LONG_STEADY && may_start && sk_old_writes_may_be_replay(view) ? SK_STEADY : steadiness;
 }
 
 // No stored sample lies between the rule's place and the write, as in a batch that is written one reading at a time.
@@ -501,7 +502,7 @@ static void note_presence(const sk_rule_view *view, const sk_series_event *event
                                                              : NULL;
     bool is_invalid = sample && event->count == 1 &&
                       !sk_rule_is_valid(view->rule, sk_rule_reading(view->reader->series, *sample).value);
-    if (!patience || (is_invalid && sk_rule_tells_unknown(view->rule))) return;
+    if (!patience || view->track->lived_at || (is_invalid && sk_rule_tells_unknown(view->rule))) return;
     SK_ASSERT(event->series);
     bool begins_old = event->series->stored == event->count && event->to + patience <= view->wall_ms;
     view->track->silent_at = view->clock_ms + (begins_old && patience > FIRST_SILENCE_MS ? FIRST_SILENCE_MS : patience);
@@ -683,6 +684,7 @@ void sk_rule_arrive(sk_rule_editor *editor, const sk_rule_view *view, const sk_s
         return;
     }
     uint64_t after = track->seen;
+    sk_rule_note_mixing(view, event);
     bool is_bygone = sk_rule_precedes_silence(view, event);
     if (!is_bygone) note_presence(view, event);
     forget_empty_start(view, event);

@@ -74,6 +74,15 @@ uint64_t sk_track_owes_ms(const sk_keyspace *keyspace, const sk_rule *rule, sk_s
     return sk_series_owes_ms(keyspace, key, track->seen, clock_ms);
 }
 
+bool sk_old_writes_may_be_replay(const sk_rule_view *view)
+{
+    sk_sample before;
+    uint64_t newest = view->reader->series->newest.time;
+    if (!sk_series_last_until(view->reader, newest - 1, &before)) return false;
+    uint64_t interval_ms = sk_min(newest - before.time, SK_STALE_FOR_GOOD_MS);
+    return view->clock_ms < view->track->old.first.came_at + interval_ms + interval_ms / 4;
+}
+
 // ---- Windows ----
 
 void sk_old_window_note(const sk_rule_view *view, uint64_t from, uint64_t to, uint64_t now_ms)

@@ -26,6 +26,10 @@ uint64_t sk_old_reading_wait_ms(const sk_keyspace *site, const sk_rule *rule, sk
 uint64_t sk_track_owes_ms(const sk_keyspace *keyspace, const sk_rule *rule, sk_slice key, const sk_rule_track *track,
                           uint64_t clock_ms);
 
+// Whether a live sensor would not yet have had to report since the old writes began (steadiness.h). Until then they may be
+// a replay beside it, however steady they are.
+bool sk_old_writes_may_be_replay(const sk_rule_view *view);
+
 // A write has brought readings with times from `from` to `to`.
 void sk_old_window_note(const sk_rule_view *view, uint64_t from, uint64_t to, uint64_t now_ms);
 // Whether the verdict rests on a backlog, lags further behind the readings than is usual for this rule and series, and
