@@ -507,7 +507,7 @@ static void look_at_track(sk_look *look, const sk_rule *rule, sk_watched_input *
     sk_look_note_readable(look, key);
     if (look->is_survey) sk_unit_check_add(&look->units, 0, sk_limit_of_plain_rule(rule), key, &series);
     // Only valid readings move the time at which the series falls silent.
-    uint64_t arrived = track.lived_at ? track.lived_at : track.written_at;
+    uint64_t arrived = track.written_at;
     if (rule->idle_ms && track.silent_at && track.silent_at != SK_RULE_NEVER)
         arrived = sk_min(arrived, sk_minus(track.silent_at, rule->idle_ms));
     // A late reading must not bring a dead sensor's last value back to life.

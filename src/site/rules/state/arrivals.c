@@ -502,7 +502,7 @@ static void note_presence(const sk_rule_view *view, const sk_series_event *event
                                                              : NULL;
     bool is_invalid = sample && event->count == 1 &&
                       !sk_rule_is_valid(view->rule, sk_rule_reading(view->reader->series, *sample).value);
-    if (!patience || view->track->lived_at || (is_invalid && sk_rule_tells_unknown(view->rule))) return;
+    if (!patience || (is_invalid && sk_rule_tells_unknown(view->rule))) return;
     SK_ASSERT(event->series);
     bool begins_old = event->series->stored == event->count && event->to + patience <= view->wall_ms;
     view->track->silent_at = view->clock_ms + (begins_old && patience > FIRST_SILENCE_MS ? FIRST_SILENCE_MS : patience);
@@ -684,7 +684,6 @@ void sk_rule_arrive(sk_rule_editor *editor, const sk_rule_view *view, const sk_s
         return;
     }
     uint64_t after = track->seen;
-    sk_rule_note_mixing(view, event);
     bool is_bygone = sk_rule_precedes_silence(view, event);
     if (!is_bygone) note_presence(view, event);
     forget_empty_start(view, event);

@@ -10,8 +10,9 @@
 #include "site/rules/state/truth.h"
 #include "site/series/format/description.h"
 
-enum { CONTACT_SAMPLES = 64 };       // so many of nothing but 0 and 1 show a contact
-enum { EDGES = 8, USUAL_EDGES = 3 }; // see is_usual_pause
+enum { CONTACT_SAMPLES = 64 };           // so many of nothing but 0 and 1 show a contact
+enum { EDGES = 8, USUAL_EDGES = 3 };     // see is_usual_pause
+enum { REPORT_MAX_MS = 10 * 60 * 1000 }; // a longer interval may be an outage, or a rest between changes
 
 bool sk_reading_falls_behind(uint64_t age_ms, uint64_t moved_ms, uint64_t passed_ms)
 {
@@ -79,7 +80,8 @@ bool sk_old_writes_may_be_replay(const sk_rule_view *view)
     sk_sample before;
     uint64_t newest = view->reader->series->newest.time;
     if (!sk_series_last_until(view->reader, newest - 1, &before)) return false;
-    uint64_t interval_ms = sk_min(newest - before.time, SK_STALE_FOR_GOOD_MS);
+    uint64_t interval_ms = newest - before.time;
+    if (interval_ms > REPORT_MAX_MS) return false;
     return view->clock_ms < view->track->old.first.came_at + interval_ms + interval_ms / 4;
 }
 

@@ -90,54 +90,6 @@ bool sk_rule_precedes_silence(const sk_rule_view *view, const sk_series_event *e
            sk_site_time_is_sure(view->keyspace);
 }
 
-// Whether further samples in a window can only add an alarm or a stop.
-static bool bears_strangers(const sk_rule_view *view)
-{
-    const sk_rule *rule = view->rule;
-    if (rule->of_change || (sk_rule_keeps_truth(rule, view->level) && !sk_rule_protects(rule))) return false;
-    return rule->aggregator == SK_AGGREGATE_MAX
-               ? rule->threshold == SK_RULE_ABOVE
-               : rule->aggregator == SK_AGGREGATE_MIN && rule->threshold == SK_RULE_BELOW;
-}
-
-// Whether the verdict, or the next one, may rest on samples from before a step back that the rule has followed.
-static bool has_mixed_windows(const sk_rule_view *view)
-{
-    const sk_rule_track *track = view->track;
-    if (!track->mixed_to) return track->lived_at && has(view, SK_TRACK_SET_BACK);
-    return track->next <= track->mixed_to + view->rule->window_ms + sk_rule_every(view->rule);
-}
-
-// A write that is present, or has leapt forward, shows that the old ones were an upload or that the clock was set again.
-static bool may_mix(const sk_rule_view *view, const sk_series_event *event, uint64_t passed_ms)
-{
-    const sk_rule *rule = view->rule;
-    if (view->level < SK_LEVEL_6 || !rule->window_ms || !rule->threshold || event->has_arrival_times) return false;
-    if (counts_empty(view)) return false; // silence is its condition, and must close its windows
-    bool is_present = event->to + SK_STALE_AGE_MS >= view->wall_ms && event->to <= view->wall_ms + SK_RULE_NEAR_MS;
-    bool leaps = event->kind != SK_SERIES_LATE && event->to > view->track->written + passed_ms + SK_STALE_AGE_MS;
-    return !is_present && !leaps && (sk_rule_keeps_truth(rule, view->level) || sk_rule_tells_unknown(rule)) &&
-           !bears_strangers(view) && sk_site_time_is_sure(view->keyspace);
-}
-
-void sk_rule_note_mixing(const sk_rule_view *view, const sk_series_event *event)
-{
-    sk_rule_track *track = view->track;
-    uint64_t window_ms = view->rule->window_ms, passed_ms = view->clock_ms - track->written_at;
-    bool is_mixed = may_mix(view, event, passed_ms);
-    sk_sample next;
-    // An overlap that is small beside the window is no worse than ordinary loss (E2 of evidence.h).
-    uint64_t slack_ms = track->lived_at ? 0 : sk_rule_later(SK_STALE_AGE_MS, window_ms / SK_LOOK_BACK_PARTS);
-    // A slow sensor's old samples may have windows of their own, between this write and its next.
-    bool lands_among = is_mixed && event->to + slack_ms < event->series->newest.time &&
-                       sk_series_first_from(view->reader, event->to + 1, &next) &&
-                       next.time - event->to <= window_ms + 2 * passed_ms;
-    if (lands_among && has(view, SK_TRACK_SET_BACK)) track->mixed_to = next.time;
-    is_mixed = lands_among || (is_mixed && track->mixed_to && has_mixed_windows(view));
-    if (!is_mixed) track->lived_at = track->mixed_to = 0;
-    else if (!track->lived_at) track->lived_at = track->written_at ? track->written_at : view->clock_ms;
-}
-
 static uint64_t presence_due(const sk_rule_view *view)
 {
     const sk_rule_track *track = view->track;
@@ -246,7 +198,6 @@ static uint64_t closes_at(const sk_rule_view *view, uint64_t end, bool or_for_al
     if (sk_rule_counts_rests(view)) return sk_rest_closes(view, end);
     uint64_t for_alarm = or_for_alarm ? closes_for_alarm(view, end) : SK_RULE_NEVER;
     if (!sk_rule_patience(view) || track->silent_at > view->clock_ms) return for_alarm;
-    if (has_mixed_windows(view)) return for_alarm; // the series only counts as silent, and goes on filling them
     if (set_back && sk_minus(sk_rule_window(rule, end).from, sk_rule_every(rule)) > newest) return SK_RULE_NEVER;
     return sk_min(for_alarm, sk_minus(end + (rule->idle_ms ? rule->idle_ms : rule->late_ms), track->ahead));
 }
@@ -431,7 +382,6 @@ static bool is_held_back(const sk_rule_view *view)
     if (sk_old_window_waits(view, bears_out))
         waits |= sk_start_waits(keyspace, rule, holds, sk_minus(track->seen, track->backlog_to));
     if (waits || !sk_rule_keeps_truth(rule, view->level)) return waits;
-    if (has_mixed_windows(view) && sk_start_waits(keyspace, rule, holds, UINT64_MAX)) return true;
     uint64_t wait_ms = sk_track_owes_ms(keyspace, rule, view->key, track, view->clock_ms);
     if (wait_ms && sk_start_waits(keyspace, rule, holds, 0)) {
         wake_in(view, wait_ms);

@@ -24,9 +24,6 @@ bool sk_rule_outdates_late(const sk_rule_view *view, uint64_t time);
 uint64_t sk_rule_patience(const sk_rule_view *view);
 bool sk_rule_is_silent(const sk_rule_view *view);                                      // for a rule with IDLE
 bool sk_rule_precedes_silence(const sk_rule_view *view, const sk_series_event *event); // so the write ends none
-// After a device's clock has fallen back, its windows also hold older samples, which may hide an alarm. Until one without
-// those has been judged, its writes are no sign of life, and the rule starts and releases nothing.
-void sk_rule_note_mixing(const sk_rule_view *view, const sk_series_event *event);
 
 // The first window that a new or changed rule judges, if the series has come as far as `time`. One that switches goes
 // back to the last valid reading, so that a sensor which comes back unchanged begins nothing.

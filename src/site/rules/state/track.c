@@ -58,8 +58,6 @@ bool sk_rule_track_get_again(const sk_keyspace *keyspace, uint64_t id, sk_slice 
     CLAIM_FIELDS(X)
     LEVEL_6_FIELDS(X)
     X(backlog_to)
-    X(lived_at)
-    X(mixed_to)
 #undef X
     return true;
 }
@@ -123,24 +121,21 @@ void sk_rule_track_replace_again(sk_rule_editor *editor, uint64_t id, sk_slice k
     bool had = stored;
     if (had && track && !memcmp(old, &new, sizeof new)) return;
     if (!lists_alike(old, &new)) move_listings(editor, id, key, *old, new);
-    uint8_t bytes[22 * SK_VARINT_SIZE_MAX], *at = bytes;
+    uint8_t bytes[20 * SK_VARINT_SIZE_MAX], *at = bytes;
 #define X(field) at = sk_put_varint(at, new.field);
     TRACK_FIELDS(X)
-    bool has_doubt = new.backlog_to || new.lived_at;
-    bool has_tail = new.claims[0].hash || new.claims[1].hash || new.old.first.came_at || has_doubt;
+    bool has_tail = new.claims[0].hash || new.claims[1].hash || new.old.first.came_at || new.backlog_to;
     if (has_tail | new.silent_at | new.timer | new.written | new.written_at | new.ahead | new.queued) {
         LEVEL_4_FIELDS(X)
     }
     if (has_tail) {
         CLAIM_FIELDS(X)
     }
-    if (new.old.first.came_at || has_doubt) {
+    if (new.old.first.came_at || new.backlog_to) {
         LEVEL_6_FIELDS(X)
     }
-    if (has_doubt) {
+    if (new.backlog_to) {
         X(backlog_to)
-        X(lived_at)
-        X(mixed_to)
     }
 #undef X
     const sk_rule_row *row = SK_RULE_ROW(TRACK, .id = id, .name = key);

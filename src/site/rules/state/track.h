@@ -89,9 +89,6 @@ typedef struct sk_rule_track {
     sk_rule_claimed claims[SK_RULE_CLAIMS];
     sk_old_writes old;   // from level 6 on (steadiness.h)
     uint64_t backlog_to; // likewise: the end of a backlog on which its windows' verdict may rest (old_reading.h)
-    // Likewise, while old samples share its windows (progress.h).
-    uint64_t lived_at; // the space's clock at its last sign of life
-    uint64_t mixed_to; // the last of those samples that it has met; 0: it has not followed the clock among them
 } sk_rule_track;
 
 static inline sk_rule_track sk_rule_track_fresh(uint64_t newest)
