@@ -2,6 +2,7 @@
 
 #include <math.h>
 #include "base/numbers.h"
+#include "promql/request.h"
 #include "promql/walk.h"
 #include "redis/keyspace/site_time.h"
 #include "site/rules/state/readings.h"
@@ -273,8 +274,10 @@ void sk_gaps_weigh_input(const sk_rule_gaps *gaps, const sk_keyspace *site, cons
     if (is_meter && !gaps->only_starts && resumed_ms && awaits_length(site, selector->look_back_ms))
         input->gap.counts_from = resumed_ms;
     uint64_t lag_ms = sk_minus(input->verdict.since_ms, input->verdict.reading.time);
-    if (lag_ms <= SK_STALE_AGE_MS || input->is_missing) return;
-    if (gaps->protects) input->evidence.lag_ms = sk_min(lag_ms, selector->look_back_ms); // E9 of state/evidence.h
+    // A longer lag is usually that of an upload, whose times are right.
+    if (lag_ms <= SK_STALE_AGE_MS || lag_ms > SK_PROMQL_LOOKBACK_MS || input->is_missing) return;
+    if (gaps->protects && gaps->condition->count == 1) // E9 of state/evidence.h
+        input->evidence.lag_ms = sk_min(lag_ms, selector->look_back_ms);
     else if (gaps->only_starts && !selector->counts) input->gap.lag_ms = input->lag_ms + (int64_t)lag_ms; // G7
 }
 

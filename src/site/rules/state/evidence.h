@@ -25,7 +25,7 @@
 //   E8  A rule that only *starts* something begins across a seam only if the readings since then say so by themselves. It
 //       does not end for want of them: that would resolve its alarm, and its return would undo a person's stop.
 //   E9  A query's look-back ends at the present, so it loses readings early if their clock is behind. An end is witnessed
-//       only when that time has been made up.
+//       only when that time has been made up. With several selectors, another may have ended it, so it does not wait.
 #ifndef SK_SITE_RULES_STATE_EVIDENCE_H
 #define SK_SITE_RULES_STATE_EVIDENCE_H
 

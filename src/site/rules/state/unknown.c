@@ -261,9 +261,10 @@ static void note_newest(const sk_hearing *hearing, const sk_rule_input *input, s
     sk_series_future *future = &input->memory->future;
     uint64_t newest = input->series->newest.time, lead_ms = sk_minus(newest, hearing->now_ms);
     uint64_t slack_ms = NEAR_MS + sk_minus(newest, future->newest) / 2;
-    // A clock that has lost some of its lead is still no forecast.
+    // A clock that has lost some of a small lead is still no forecast.
+    bool may_lose = future->is_clocks && future->lead_ms <= input->lookback_ms;
     bool keeps_lead = future->lead_ms && lead_ms <= future->lead_ms + slack_ms &&
-                      (future->is_clocks || future->lead_ms <= lead_ms + slack_ms);
+                      (may_lose || future->lead_ms <= lead_ms + slack_ms);
     bool has_gap = after.time < newest && after.time - before.time > 2 * (newest - after.time);
     bool is_stray = future->present && !future->lead_ms && lead_ms > input->lookback_ms;
     *future = (sk_series_future){newest + 1, lead_ms, .present = is_stray ? before.time : 0,
@@ -276,14 +277,16 @@ static void note_others(const sk_hearing *hearing, const sk_rule_input *input, s
     sk_series_future *future = &input->memory->future;
     uint64_t newest = input->series->newest.time, now_ms = hearing->now_ms;
     if (future->count && sk_series_count(input->series, future->from, newest) <= future->count) return;
-    if (future->count && future->late_time > now_ms + NEAR_MS) return; // what has come is no present reading
+    // A clock that has lost its lead soon passes the newest sample. Until then, none whose time comes is a new reading.
+    bool is_brief = future->count && !future->present && newest <= now_ms + input->lookback_ms;
+    if (is_brief && future->late_time > now_ms + NEAR_MS) return;
     // Without a count, it was a present reading until the site's time went back, and those before it may be older.
     uint64_t from = future->count ? future->from : input->memory->heard_ms;
     uint64_t time = future->count ? before.time : 0;
     if (future->late_time >= from && future->late_time <= now_ms + NEAR_MS) time = future->late_time;
     future->present = time >= from && time + input->lookback_ms >= now_ms ? time : 0;
     bool has_gone_back = !future->count && !future->present;
-    future->is_clocks = has_gone_back || (future->count && future->is_clocks);
+    future->is_clocks = has_gone_back || (is_brief && future->is_clocks);
     if (has_gone_back) future->lead_ms = sk_minus(newest, input->memory->heard_ms);
     if (future->present) future->lead_ms = 0;
 }
