@@ -263,8 +263,8 @@ static void note_newest(const sk_hearing *hearing, const sk_rule_input *input, s
     uint64_t slack_ms = NEAR_MS + sk_minus(newest, future->newest) / 2;
     // A clock that has lost some of a small lead is still no forecast.
     bool may_lose = future->is_clocks && future->lead_ms <= input->lookback_ms;
-    bool keeps_lead = future->lead_ms && lead_ms <= future->lead_ms + slack_ms &&
-                      (may_lose || future->lead_ms <= lead_ms + slack_ms);
+    bool keeps_lead =
+        future->lead_ms && lead_ms <= future->lead_ms + slack_ms && (may_lose || future->lead_ms <= lead_ms + slack_ms);
     bool has_gap = after.time < newest && after.time - before.time > 2 * (newest - after.time);
     bool is_stray = future->present && !future->lead_ms && lead_ms > input->lookback_ms;
     *future = (sk_series_future){newest + 1, lead_ms, .present = is_stray ? before.time : 0,
