@@ -235,6 +235,45 @@ static clock_warning ask_of_clock(rule_trial *self)
     return (clock_warning){.next_ms = is_suspect && wall_ms < from_ms ? from_ms : SK_RULE_NEVER};
 }
 
+// ---- Windows after a step back ----
+
+// Whether calm samples in a window can hide one that is beyond the limit.
+static bool can_be_diluted(const sk_rule *rule)
+{
+    if (!sk_rule_is_of_series(rule) || !rule->window_ms || !rule->threshold) return false;
+    bool takes_worst = (rule->aggregator == SK_AGGREGATE_MAX && rule->threshold == SK_RULE_ABOVE) ||
+                       (rule->aggregator == SK_AGGREGATE_MIN && rule->threshold == SK_RULE_BELOW);
+    return !takes_worst && sk_rule_measure(rule) == SK_MEASURE_LEVEL;
+}
+
+// The warning outlasts the old samples until the rule fires, or its cut-out would let go in between.
+static clock_warning ask_of_step_back(rule_trial *self)
+{
+    const sk_rule *rule = self->rule;
+    sk_watched_input *input = self->input;
+    sk_rule_track track;
+    sk_sample last, old;
+    bool goes_on = input->warns_of_step_back;
+    input->warns_of_step_back = false;
+    if (!can_be_diluted(rule) || !sk_rule_track_get(self->own, rule->id, input->key, &track))
+        return (clock_warning){.next_ms = SK_RULE_NEVER};
+    bool is_back = track.flags & SK_TRACK_SET_BACK;
+    if (!is_back && (!goes_on || (track.flags & SK_TRACK_FIRING))) return (clock_warning){.next_ms = SK_RULE_NEVER};
+    clock_warning warning = {.next_ms = self->wall_ms + BLIND_LOOK_MS};
+    begin_trial(self);
+    if (!sk_series_last_until(&self->reader, track.written, &last) || !sk_rule_is_valid(rule, last.value) ||
+        !sk_rule_crosses(&self->view, false, last.value))
+        return warning;
+    input->warns_of_step_back =
+        goes_on || (sk_series_first_from(&self->reader, last.time + 1, &old) &&
+                    old.time - last.time <= rule->window_ms && !sk_rule_crosses(&self->view, false, old.value));
+    warning.blinds = input->warns_of_step_back;
+    if (warning.blinds)
+        warning.complaint = "may miss an alarm, since a sensor's clock seems to have fallen back, and older samples "
+                            "share its windows. Check ";
+    return warning;
+}
+
 // ---- Forecasts ----
 
 // A plain rule goes by a sample ahead only if it has followed that clock.
@@ -414,9 +453,11 @@ static clock_warning ask(const sk_hearing *hearing, uint64_t clock_ms, const sk_
     self.input = input;
     self.how = how;
     clock_warning clock = is_needed ? ask_of_clock(&self) : (clock_warning){.next_ms = SK_RULE_NEVER};
+    clock_warning back = is_needed ? ask_of_step_back(&self) : clock;
+    if (back.complaint) clock = back;
     clock_warning upload = ask_of_upload(&self, hearing), forecast = ask_of_forecast(&self);
     clock_warning first = is_needed && forecast.complaint ? forecast : clock.complaint ? clock : upload;
-    first.next_ms = sk_min(clock.next_ms, upload.next_ms);
+    first.next_ms = sk_min(sk_min(clock.next_ms, back.next_ms), upload.next_ms);
     first.work = self.work;
     first.blinds = clock.blinds;
     return first;

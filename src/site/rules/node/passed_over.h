@@ -2,10 +2,11 @@
 // judges as before. Such a sample is
 //
 //     the last one of a suspect series (state/stuck_clock.h), which may be the present value,
+//     the last one of a clock that has fallen back, if calm samples from before share its window,
 //     part of an old upload (state/old_uploads.h), or
 //     part of a late run (state/late_runs.h), if the rule is a query that judges no backlog of this input.
 //
-// The first also blinds an urgent cut-out with a safe word, if it is beyond the limit. The last two must be dated
+// The first two also blind an urgent cut-out with a safe word, if they are beyond the limit. The last two must be dated
 // after the rule was given its limit. Their warning lasts a day.
 // The same alarm tells that a rule which starts or releases follows a clock that is ahead, which may be a forecast.
 //
