@@ -257,9 +257,10 @@ static enum sk_steadiness note_steadiness(const sk_rule_view *view, const sk_ser
 {
     sk_rule_track *track = view->track;
     sk_device_write recent = {track->written, track->written_at}, write = {event->to, sk_rule_later(view->clock_ms, 1)};
-    if (is_old) return sk_steadiness_of(&track->old, recent, write);
-    track->old = (sk_old_writes){0};
-    return SK_UNSTEADY;
+    if (!is_old) track->old = (sk_old_writes){0};
+    enum sk_steadiness steadiness = is_old ? sk_steadiness_of(&track->old, recent, write) : SK_UNSTEADY;
+    bool may_start = starts(view) && (!holds_alarm(track) || (track->flags & SK_TRACK_DOUBTED));
+    return steadiness == SK_LONG_STEADY && may_start && sk_old_writes_may_be_replay(view) ? SK_STEADY : steadiness;
 }
 
 // No stored sample lies between the rule's place and the write, as in a batch that is written one reading at a time.

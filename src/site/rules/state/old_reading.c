@@ -10,8 +10,9 @@
 #include "site/rules/state/truth.h"
 #include "site/series/format/description.h"
 
-enum { CONTACT_SAMPLES = 64 };       // so many of nothing but 0 and 1 show a contact
-enum { EDGES = 8, USUAL_EDGES = 3 }; // see is_usual_pause
+enum { CONTACT_SAMPLES = 64 };           // so many of nothing but 0 and 1 show a contact
+enum { EDGES = 8, USUAL_EDGES = 3 };     // see is_usual_pause
+enum { REPORT_MAX_MS = 10 * 60 * 1000 }; // a longer interval may be an outage, or a rest between changes
 
 bool sk_reading_falls_behind(uint64_t age_ms, uint64_t moved_ms, uint64_t passed_ms)
 {
@@ -72,6 +73,16 @@ uint64_t sk_track_owes_ms(const sk_keyspace *keyspace, const sk_rule *rule, sk_s
 {
     if (!rule->threshold || (track->flags & SK_TRACK_SET_BACK)) return 0;
     return sk_series_owes_ms(keyspace, key, track->seen, clock_ms);
+}
+
+bool sk_old_writes_may_be_replay(const sk_rule_view *view)
+{
+    sk_sample before;
+    uint64_t newest = view->reader->series->newest.time;
+    if (!sk_series_last_until(view->reader, newest - 1, &before)) return false;
+    uint64_t interval_ms = newest - before.time;
+    if (interval_ms > REPORT_MAX_MS) return false;
+    return view->clock_ms < view->track->old.first.came_at + interval_ms + interval_ms / 4;
 }
 
 // ---- Windows ----
