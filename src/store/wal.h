@@ -183,6 +183,7 @@ struct sk_wal_read {
     uint32_t space;
     uint64_t from, to; // positions, inclusive
     size_t bytes_max;  // stop after about so much; at least one entry is delivered
+    bool may_grow;     // a batch is read whole, so `bytes_max` may rise to a sixteenth of a large one
     void (*done)(sk_wal_read *read);
     void *owner;
 

@@ -138,7 +138,7 @@ static void read_done(sk_disk_request *request)
 // As many neighbouring points of one segment as bytes_max allows, from the one that holds `from`.
 static void choose_bytes(sk_wal_read_state *state, const sk_wal_space *space, size_t index, const sk_wal_point *point)
 {
-    const sk_wal_read *read = state->read;
+    sk_wal_read *read = state->read;
     uint64_t begin = point->begin, end = point->end, limit = begin + read->bytes_max, last = point->last;
     while (last < read->to && ++index < space->points.count) {
         const sk_wal_point *more = sk_ring_at(&space->points, index);
@@ -148,6 +148,7 @@ static void choose_bytes(sk_wal_read_state *state, const sk_wal_space *space, si
     }
     state->to = last < read->to ? last : read->to;
     state->capacity = (size_t)(end - begin);
+    if (read->may_grow && read->bytes_max < state->capacity / 16) read->bytes_max = state->capacity / 16;
     state->bytes = sk_alloc(state->capacity);
     state->request.offset = begin;
     state->request.into = state->bytes;

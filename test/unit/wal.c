@@ -496,6 +496,25 @@ static void entries_read_back(void **state)
     end(&rig, &model);
 }
 
+static void a_large_batch_is_replayed_in_few_reads(void **state)
+{
+    rig rig;
+    model model;
+    open_new(&rig, &model, 24, 1 << 20);
+    for (int i = 0; i < 320; i++) append_entry(&model, &rig, 1, 200);
+    sk_wal_flush(rig.wal);
+    rig_drain(&rig);
+    reading reading = {.model = &model, .next = 1};
+    while (reading.next <= 320) {
+        reading.read = (sk_wal_read){1, reading.next, 320, 200, .may_grow = true, .done = on_read, .owner = &reading};
+        sk_wal_read_start(rig.wal, &reading.read);
+        rig_drain(&rig);
+        assert_int_equal(reading.read.error, 0);
+    }
+    assert_in_range(reading.calls, 8, 17);
+    end(&rig, &model);
+}
+
 static void a_read_outlives_its_segment(void **state)
 {
     rig rig;
@@ -773,6 +792,7 @@ int main(void)
         cmocka_unit_test(a_newer_format_is_left_alone),
         cmocka_unit_test(boot_numbers_are_seen),
         cmocka_unit_test(entries_read_back),
+        cmocka_unit_test(a_large_batch_is_replayed_in_few_reads),
         cmocka_unit_test(a_read_outlives_its_segment),
         cmocka_unit_test(D21_what_is_read_is_not_written_over),
         cmocka_unit_test(reads_verify),

@@ -177,6 +177,7 @@ static void on_fetch(sk_engine *engine, const sk_effect *effect)
     one->is_replay = sk_space_replays(&engine->space) &&
                      effect->fetch.from == sk_backlog_handed(&engine->backlog, engine->space.applied) + 1;
     if (one->is_replay && one->read.bytes_max > REPLAYED_BYTES_MAX) one->read.bytes_max = REPLAYED_BYTES_MAX;
+    one->read.may_grow = one->is_replay; // a copy of unapplied entries is one batch (relog.h)
     if (one->is_replay) start_replay(engine->all);
     else start_waiting_fetch(engine);
 }
