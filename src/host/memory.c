@@ -135,11 +135,10 @@ uint64_t sk_host_cgroup_memory(const char *list, const char *mount)
     return room.limit;
 }
 
-static uint64_t left_of_resource(int resource, const char *proc, const char *label)
+static uint64_t left_of_resource(struct rlimit limit, const char *proc, const char *label)
 {
-    struct rlimit limit;
     char status[TEXT_MAX];
-    if (getrlimit(resource, &limit) || limit.rlim_cur == RLIM_INFINITY) return UINT64_MAX;
+    if (limit.rlim_cur == RLIM_INFINITY) return UINT64_MAX;
     read_text(proc, "self/status", status);
     return sk_minus(limit.rlim_cur, number_after(status, label, 0) * 1024);
 }
@@ -156,8 +155,10 @@ uint64_t sk_host_memory_free(const char *proc, const char *mount)
     snprintf(text, sizeof text, "%s/self/cgroup", proc);
     look_at_list(text, mount, &room);
     uint64_t least = room.memory == UINT64_MAX ? UINT64_MAX : sk_min(room.memory + room.swap, room.both);
-    least = sk_min(least, left_of_resource(RLIMIT_AS, proc, "\nVmSize:"));
-    return sk_min(least, left_of_resource(RLIMIT_DATA, proc, "\nVmData:"));
+    struct rlimit limit;
+    if (!getrlimit(RLIMIT_AS, &limit)) least = sk_min(least, left_of_resource(limit, proc, "\nVmSize:"));
+    if (!getrlimit(RLIMIT_DATA, &limit)) least = sk_min(least, left_of_resource(limit, proc, "\nVmData:"));
+    return least;
 }
 
 uint64_t sk_host_memory_total(void)
