@@ -246,32 +246,45 @@ static bool can_be_diluted(const sk_rule *rule)
     return !takes_worst && sk_rule_measure(rule) == SK_MEASURE_LEVEL;
 }
 
-// The warning outlasts the old samples until the rule fires, or its cut-out would let go in between.
+// Whether one in `parts` of the valid samples of the window up to `time` is beyond the limit.
+static bool has_share_beyond(rule_trial *self, uint64_t time, size_t parts)
+{
+    enum { SAMPLES_MAX = 256 }; // the newest stand for a longer window
+    size_t seen = 0, valid = 0, beyond = 0;
+    sk_sample sample = {.time = time + 1};
+    while (seen < SAMPLES_MAX && sample.time && sk_series_last_until(&self->reader, sample.time - 1, &sample) &&
+           time - sample.time < self->rule->window_ms) {
+        seen++;
+        if (!sk_rule_is_valid(self->rule, sample.value)) continue;
+        valid++;
+        beyond += sk_rule_crosses(&self->view, false, sample.value);
+    }
+    self->work += seen / SK_SERIES_WORK_SAMPLES;
+    return beyond && beyond * parts >= valid;
+}
+
+// About half of a window's samples are new, so a third is no spike. The warning outlasts the old samples until the rule
+// fires, or its cut-out would let go in between. Late writes wake the input, and so does any while it warns.
 static clock_warning ask_of_step_back(rule_trial *self)
 {
     const sk_rule *rule = self->rule;
     sk_watched_input *input = self->input;
+    clock_warning none = {.next_ms = SK_RULE_NEVER};
     sk_rule_track track;
-    sk_sample last, old;
+    sk_sample old;
     bool goes_on = input->warns_of_step_back;
     input->warns_of_step_back = false;
-    if (!can_be_diluted(rule) || !sk_rule_track_get(self->own, rule->id, input->key, &track))
-        return (clock_warning){.next_ms = SK_RULE_NEVER};
-    bool is_back = track.flags & SK_TRACK_SET_BACK;
-    if (!is_back && (!goes_on || (track.flags & SK_TRACK_FIRING))) return (clock_warning){.next_ms = SK_RULE_NEVER};
-    clock_warning warning = {.next_ms = self->wall_ms + BLIND_LOOK_MS};
+    if (!can_be_diluted(rule) || !sk_rule_track_get(self->own, rule->id, input->key, &track)) return none;
+    if (!(track.flags & SK_TRACK_SET_BACK) && (!goes_on || (track.flags & SK_TRACK_FIRING))) return none;
     begin_trial(self);
-    if (!sk_series_last_until(&self->reader, track.written, &last) || !sk_rule_is_valid(rule, last.value) ||
-        !sk_rule_crosses(&self->view, false, last.value))
-        return warning;
-    input->warns_of_step_back =
-        goes_on || (sk_series_first_from(&self->reader, last.time + 1, &old) &&
-                    old.time - last.time <= rule->window_ms && !sk_rule_crosses(&self->view, false, old.value));
-    warning.blinds = input->warns_of_step_back;
-    if (warning.blinds)
-        warning.complaint = "may miss an alarm, since a sensor's clock seems to have fallen back, and older samples "
-                            "share its windows. Check ";
-    return warning;
+    if (!goes_on && (!sk_series_first_from(&self->reader, track.seen + 1, &old) ||
+                     old.time - track.seen > rule->window_ms || sk_rule_crosses(&self->view, false, old.value)))
+        return none;
+    input->warns_of_step_back = has_share_beyond(self, track.seen, goes_on ? 4 : 3);
+    if (!input->warns_of_step_back) return none;
+    return (clock_warning){"may miss an alarm, since a clock seems to have fallen back, and older samples share its "
+                           "windows. Check ",
+                           .next_ms = SK_RULE_NEVER, .blinds = true};
 }
 
 // ---- Forecasts ----
@@ -457,7 +470,7 @@ static clock_warning ask(const sk_hearing *hearing, uint64_t clock_ms, const sk_
     if (back.complaint) clock = back;
     clock_warning upload = ask_of_upload(&self, hearing), forecast = ask_of_forecast(&self);
     clock_warning first = is_needed && forecast.complaint ? forecast : clock.complaint ? clock : upload;
-    first.next_ms = sk_min(sk_min(clock.next_ms, back.next_ms), upload.next_ms);
+    first.next_ms = sk_min(clock.next_ms, upload.next_ms);
     first.work = self.work;
     first.blinds = clock.blinds;
     return first;
@@ -486,6 +499,8 @@ uint64_t sk_look_at_passed_over(sk_look *look, const sk_rule *rule, sk_watched_i
                                 bool may_tell, sk_slice subject)
 {
     clock_warning warning = {.next_ms = SK_RULE_NEVER};
+    if (!input->wall_ms && can_be_diluted(rule)) // a new leader goes on with that warning
+        input->warns_of_step_back = sk_rule_has_told_unknown(look->hearing.own, rule, name_alarm(look, input));
     if (may_tell && how->keyspace) warning = ask(&look->hearing, look->clock_ms, rule, input, how, subject.size);
     else input->upload = (sk_input_upload){0};
     look->work += warning.work;

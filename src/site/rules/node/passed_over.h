@@ -2,7 +2,7 @@
 // judges as before. Such a sample is
 //
 //     the last one of a suspect series (state/stuck_clock.h), which may be the present value,
-//     the last one of a clock that has fallen back, if calm samples from before share its window,
+//     one of many beyond the limit from a clock that has fallen back, if calm ones from before share their window,
 //     part of an old upload (state/old_uploads.h), or
 //     part of a late run (state/late_runs.h), if the rule is a query that judges no backlog of this input.
 //
