@@ -189,11 +189,13 @@ static void check_switch(remark_list *self, const sk_keyspace *keyspace, sk_slic
     check_door(self, keyspace, id, key, patches);
     if (!lacks_stop(key, &entity)) return;
     // An announced choice is mostly a setting, and its owner cannot rename its words.
-    if (entity.fields[SK_ENTITY_COMPONENT].size && !can_tie(self->rule, keyspace, key, patches[0])) return;
-    sk_buffer_printf(&self->text,
-                     "no word of the switch %.*s is known to stop it, so a start may win over a stop: name its stop "
-                     "off in the device's profile, or make the rule that stops it critical",
-                     (int)key.size, (const char *)key.data);
+    bool is_announced = entity.fields[SK_ENTITY_COMPONENT].size;
+    if (is_announced && !can_tie(self->rule, keyspace, key, patches[0])) return;
+    sk_buffer_printf(&self->text, "no word of the switch %.*s is known to stop it, so a start may win over a stop: %s",
+                     (int)key.size, (const char *)key.data,
+                     is_announced
+                         ? "give the rule that stops it a higher severity"
+                         : "name its stop off in the device's profile, or make the rule that stops it critical");
     end_remark(self);
 }
 
