@@ -277,7 +277,7 @@ void sk_gaps_weigh_input(const sk_rule_gaps *gaps, const sk_keyspace *site, cons
     // A longer lag is usually that of an upload, whose times are right.
     if (lag_ms <= SK_STALE_AGE_MS || lag_ms > SK_PROMQL_LOOKBACK_MS || input->is_missing) return;
     if (gaps->protects && gaps->condition->count == 1) // E9 of state/evidence.h
-        input->evidence.lag_ms = sk_min(lag_ms, selector->look_back_ms);
+        input->evidence.lag_ms = (uint32_t)sk_min(lag_ms, selector->look_back_ms);
     else if (gaps->only_starts && !selector->counts) input->gap.lag_ms = input->lag_ms + (int64_t)lag_ms; // G7
 }
 

@@ -292,7 +292,7 @@ void sk_evidence_merge(sk_evidence *all, const sk_evidence *more)
     all->due_ms = earlier_of(all->due_ms, more->due_ms);
     all->gap_ms = earlier_of(all->gap_ms, more->gap_ms);
     all->pause_ms = sk_rule_later(all->pause_ms, more->pause_ms);
-    all->lag_ms = sk_rule_later(all->lag_ms, more->lag_ms);
+    all->lag_ms = (uint32_t)sk_rule_later(all->lag_ms, more->lag_ms);
     all->whole_ms = sk_rule_later(all->whole_ms, more->whole_ms);
     all->borne_out_ms = sk_rule_later(all->borne_out_ms, more->borne_out_ms);
 }

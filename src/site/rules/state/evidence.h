@@ -45,7 +45,7 @@ typedef struct sk_evidence {
     uint64_t last_gap_ms;  // the last reading before the latest of them, for one input and by its clock
     uint64_t whole_ms;     // when those gaps cease to matter; 0: there are none
     uint64_t borne_out_ms; // a condition that still holds at this time does not rest on the gaps
-    uint64_t lag_ms;       // E9: by so much a query's look-back is shorter than it should be
+    uint32_t lag_ms;       // E9: by so much a query's look-back is shorter than it should be
     bool is_of_events;     // the readings come at no fixed pace, or only say that something has happened
 } sk_evidence;
 
