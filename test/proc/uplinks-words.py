@@ -52,7 +52,9 @@ def namesakes_stay_apart(site, office):
     office.call(1, "RULE", "CREATE", "warm", "WHEN", "t > 50")
     office.call(1, "RULE", "CREATE", "cool", "WHEN", "t > 50", "DESIRE", "{device}", '{"fan":"high"}', "{}")
     send(20)
-    office.call(1, "TS.ADD", own, "*", 1, "LABELS", "__name__", "t", "device", "cold")
+    stamp = office.call(1, "TS.ADD", own, "*", 1, "LABELS", "__name__", "t", "device", "cold")
+    # The log's time may lead the clock by which `skein` asks, within the tolerance of its offset.
+    wait_for("the clock reaches the sample", lambda: office.call(1, "NODE", "CLOCK")[1] >= stamp)
     expect(say("series", "query", 'sum(t{place="hall"})').split()[-1], "1")
     shown = say("series", "query", "t") + str(office.call(1, "TS.INFO", copy))
     check('site="south"' in shown and "__copy__" not in shown, shown)
