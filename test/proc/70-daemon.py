@@ -297,8 +297,7 @@ def few_descriptors(folder):
     process = subprocess.Popen(["sh", "-c", command], stderr=log)
 
     def text():
-        log.seek(0)
-        return log.read()
+        return os.pread(log.fileno(), 1 << 20, 0).decode("utf-8", "replace")
     try:
         few_descriptors_of(process, text)
     finally:

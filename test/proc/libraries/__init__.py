@@ -43,5 +43,4 @@ class Scenario:
             return None
 
     def output(self):
-        self.log.seek(0)
-        return self.log.read()[-2000:].decode(errors="replace")
+        return os.pread(self.log.fileno(), 1 << 24, 0)[-2000:].decode(errors="replace")
