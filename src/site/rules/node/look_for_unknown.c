@@ -1,5 +1,6 @@
 #include "site/rules/node/look_for_unknown.h"
 
+#include "base/glob.h"
 #include "base/hash.h"
 #include "base/numbers.h"
 #include "redis/keyspace/site_time.h"
@@ -230,6 +231,33 @@ static void inherit_stranding(const sk_look *look, const sk_rule *rule, sk_slice
         is_unknown || sk_rule_row_exists(keyspace_of(look), SK_RULE_ROW(STALE, .id = rule->id, .name = name));
 }
 
+static bool tells_of_following(sk_look *look, const sk_rule *rule, sk_slice key)
+{
+    sk_alarm alarm;
+    sk_buffer_set(&look->text, sk_slice_text(SK_SUBJECT_CLOCK));
+    sk_buffer_append_slice(&look->text, key);
+    bool tells = sk_alarm_get(keyspace_of(look), rule->id, SK_ALARM_ABSENCE, sk_buffer_slice(&look->text), &alarm) &&
+                 (alarm.flags & SK_ALARM_ACTIVE) &&
+                 sk_glob_match(sk_slice_text("* " SK_FOLLOWS_CLOCK "*"), sk_buffer_slice(&alarm.text), false);
+    sk_alarm_deinit(&alarm);
+    return tells;
+}
+
+// Nor can it tell a clock's readings from a forecast. They are readings if the last leader has followed them, or has
+// found the series unknown while their times went by.
+static void inherit_clock(sk_look *look, const sk_rule *rule, sk_watched_input *input, sk_slice name,
+                          const sk_series *series)
+{
+    sk_value row;
+    bool is_unknown = sk_rule_row_get(keyspace_of(look), SK_RULE_ROW(UNKNOWN, .id = rule->id, .name = name), &row);
+    uint64_t since_ms = is_unknown ? (uint64_t)sk_double_of(row.meta) : look->wall_ms;
+    bool were_passed_over = since_ms + SK_RULE_NEAR_MS < look->wall_ms &&
+                            sk_series_count(series, since_ms + SK_RULE_NEAR_MS, look->wall_ms) > 1;
+    if (were_passed_over) input->memory.heard_ms = since_ms;
+    if (were_passed_over || tells_of_following(look, rule, input->key))
+        input->memory.future = (sk_series_future){.newest = input->memory.newest, .is_inherited = true};
+}
+
 // A step back of the date makes no reading younger, or a rule that is blind would switch by a dead sensor's last one.
 static void age_by_step(const sk_look *look, const sk_rule *rule, sk_slice name, sk_series_memory *memory)
 {
@@ -252,6 +280,8 @@ void sk_look_at_input(sk_look *look, const sk_rule *rule, sk_watched_input *inpu
     how.had_run_out = was_wrong && had_run_out(look, keyspace, input, newest);
     input->memory = recall(look, keyspace, input, how.series);
     if (was_wrong && how.reach_ms && !input->wall_ms) inherit_stranding(look, rule, name, how.series, &input->memory);
+    if (!was_wrong && how.reads_present && !input->wall_ms && newest > look->wall_ms + SK_RULE_NEAR_MS)
+        inherit_clock(look, rule, input, name, how.series);
     if (!input->wall_ms) age_by_step(look, rule, name, &input->memory);
     if (heard_ms) input->memory.heard_ms = heard_ms;
     count_wait(look, &route, input);

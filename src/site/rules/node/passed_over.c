@@ -315,13 +315,13 @@ static clock_warning ask_of_forecast(const rule_trial *self)
 {
     sk_watched_input *input = self->input;
     uint64_t newest = self->how->series->newest.time;
-    bool goes_on =
-        input->warns_of_forecast && newest > input->memory.heard_ms + SK_RULE_NEAR_MS && time_gone_by(self) >= newest;
+    bool is_followed = time_gone_by(self) >= newest || (input->memory.future.is_clocks && input->memory.future.count);
+    bool goes_on = input->warns_of_forecast && newest > input->memory.heard_ms + SK_RULE_NEAR_MS && is_followed;
     input->warns_of_forecast = goes_on || may_go_by_forecast(self);
     const char *complaint =
-        "follows a series as a clock that is ahead, and switches by each sample at once. If it is a "
-        "forecast, give it a hold, add several samples with each write and create the rule again. "
-        "Otherwise set the clock of ";
+        SK_FOLLOWS_CLOCK ", and switches by each sample at once. If it is a "
+                         "forecast, give it a hold, add several samples with each write and create the rule again. "
+                         "Otherwise set that clock, and delete the future samples of ";
     return (clock_warning){input->warns_of_forecast ? complaint : NULL, .next_ms = SK_RULE_NEVER};
 }
 

@@ -173,6 +173,8 @@ static void follow_old_reading(sk_rule_query *self, sk_look *look, const sk_rule
         input->is_old = true;
         sk_inputs_plan(self->inputs, input, sk_earlier(input->due, look->space->env->now + owed_ms * SK_MS));
     }
+    const sk_series_future *future = &input->memory.future;
+    if (future->is_inherited && !future->present && sk_start_waits(site, rule, holds, 0)) input->is_old = true;
     if (before->is_old && !input->is_old && !look->is_survey) sk_look_needs(look, SK_SURVEY_NOW);
 }
 
@@ -257,7 +259,8 @@ static sk_outranked follow_strays(const sk_keyspace *keyspace, sk_watched_input 
     const sk_series_memory *memory = before->wall_ms ? &before->memory : &input->memory;
     uint64_t until = input->wall_ms + (before->wall_ms ? SK_PRESENT_SLACK_MS : SK_STALE_AGE_MS);
     bool has_strays = memory->future.present || memory->stranding.is_stranded;
-    if (has_strays && memory->future.next && memory->future.next <= until) input->stray_ms = input->wall_ms;
+    bool mixes = memory->future.present && memory->future.is_clocks && input->verdict.reason == SK_IS_AHEAD;
+    if (mixes || (has_strays && memory->future.next && memory->future.next <= until)) input->stray_ms = input->wall_ms;
     sk_outranked marks = keyspace ? sk_outranked_of(keyspace, input->key) : (sk_outranked){0};
     return marks.newest ? marks : (sk_outranked){.passed = input->stray_ms};
 }

@@ -9,7 +9,7 @@
 #include "site/registry/state/unheard.h"
 #include "site/rules/state/alarm.h"
 #include "site/rules/state/readings.h"
-#include "site/series/format/description.h"
+#include "site/rules/state/samples_ahead.h"
 #include "site/series/format/origin.h"
 #include "site/series/state/absences.h"
 #include "site/series/state/index.h"
@@ -20,11 +20,10 @@
 
 enum { DEVICE_SERIES_MAX = 16, COUNTED_MAX = 1000, PACE_WORK = SK_PACE_INTERVALS };
 enum { BRIEF_RUNS_MS = 30 * 60 * 1000 }; // six times what a device gets to connect
-enum { AHEAD_MS = 60 * 1000, NEAR_MS = 5000 };
+enum { AHEAD_MS = SK_WINDOW_AHEAD_MS, NEAR_MS = SK_RULE_NEAR_MS };
 enum { DAY_MS = 24 * 60 * 60 * 1000 };
-enum { TIMER_MIN_MS = 5000 };        // faster readings may be a burst
-enum { FAR_AHEAD_MS = DAY_MS };      // more than a wrong time zone explains
-#define FOR_EVER ((uint64_t)1 << 60) // sums of it do not overflow
+enum { TIMER_MIN_MS = 5000 }; // faster readings may be a burst
+#define FOR_EVER SK_FOR_EVER
 
 // ---- Routes ----
 
@@ -236,126 +235,22 @@ static uint64_t pace_of_input(const sk_hearing *hearing, const sk_rule *rule, co
     return sk_min(pace_ms, sk_rule_later(short_ms, 5 * usual_rest_ms(series, time) / 2));
 }
 
-static uint64_t declared_hold(const sk_series *series)
-{
-    sk_description description = sk_description_of(series->description);
-    return sk_min((uint64_t)sk_description_hold_ms(&description), FOR_EVER);
-}
-
 // A series as its samples and the leader's memory show it.
 typedef struct input_facts {
     sk_rule_readings readings;
     sk_series_reader reader;
-    uint64_t newest_time; // of the last sample that counts
-    uint64_t heard_ms;    // the arrival of its last valid reading
-    uint64_t invalid_ms;  // that of the first invalid one behind it; 0: none
-    uint64_t valid_time;  // that reading's own time
-    bool is_ahead;
-    bool is_by_arrival; // that sample is the present value, though it or others lie in the future
+    uint64_t newest_time;         // of the last sample that counts
+    uint64_t heard_ms;            // the arrival of its last valid reading
+    uint64_t invalid_ms;          // that of the first invalid one behind it; 0: none
+    uint64_t valid_time;          // that reading's own time
+    bool is_ahead, is_by_arrival; // see samples_ahead.h
 } input_facts;
-
-// A forecast goes on from the present. A clock that is ahead has left a gap, and then keeps its lead. A present
-// reading ends that lead, so the sample that next lies far ahead is a stray, and the present value stays.
-static void note_newest(const sk_hearing *hearing, const sk_rule_input *input, sk_sample before, sk_sample after)
-{
-    sk_series_future *future = &input->memory->future;
-    uint64_t newest = input->series->newest.time, lead_ms = sk_minus(newest, hearing->now_ms);
-    uint64_t slack_ms = NEAR_MS + sk_minus(newest, future->newest) / 2;
-    // A clock that has lost some of a small lead is still no forecast.
-    bool may_lose = future->is_clocks && future->lead_ms <= input->lookback_ms;
-    bool keeps_lead =
-        future->lead_ms && lead_ms <= future->lead_ms + slack_ms && (may_lose || future->lead_ms <= lead_ms + slack_ms);
-    bool has_gap = after.time < newest && after.time - before.time > 2 * (newest - after.time);
-    bool is_stray = future->present && !future->lead_ms && lead_ms > input->lookback_ms;
-    *future = (sk_series_future){newest + 1, lead_ms, .present = is_stray ? before.time : 0,
-                                 .is_clocks = keeps_lead && (future->is_clocks || has_gap)};
-}
-
-// The newest sample is the same as at the last look. Others may have come since, which lie before it.
-static void note_others(const sk_hearing *hearing, const sk_rule_input *input, sk_sample before)
-{
-    sk_series_future *future = &input->memory->future;
-    uint64_t newest = input->series->newest.time, now_ms = hearing->now_ms;
-    if (future->count && sk_series_count(input->series, future->from, newest) <= future->count) return;
-    // A clock that has lost its lead soon passes the newest sample. Until then, none whose time comes is a new reading.
-    bool is_brief = future->count && !future->present && newest <= now_ms + input->lookback_ms;
-    if (is_brief && future->late_time > now_ms + NEAR_MS) return;
-    // Without a count, it was a present reading until the site's time went back, and those before it may be older.
-    uint64_t from = future->count ? future->from : input->memory->heard_ms;
-    uint64_t time = future->count ? before.time : 0;
-    if (future->late_time >= from && future->late_time <= now_ms + NEAR_MS) time = future->late_time;
-    future->present = time >= from && time + input->lookback_ms >= now_ms ? time : 0;
-    bool has_gone_back = !future->count && !future->present;
-    future->is_clocks = has_gone_back || (is_brief && future->is_clocks);
-    if (has_gone_back) future->lead_ms = sk_minus(newest, input->memory->heard_ms);
-    if (future->present) future->lead_ms = 0;
-}
-
-// The newest sample is outranked. A stray may also lie before it, and `from` then notes its time.
-static uint64_t note_outranking(const sk_hearing *hearing, const sk_rule_input *input)
-{
-    sk_series_future *future = &input->memory->future;
-    uint64_t time = input->present_time, now_ms = hearing->now_ms;
-    bool is_ahead = time > now_ms + NEAR_MS;
-    bool is_stray = future->from ? future->from == time : time > now_ms + input->lookback_ms;
-    if (future->present && is_ahead && is_stray) {
-        future->from = time;
-        return future->present;
-    }
-    *future = (sk_series_future){input->series->newest.time + 1, .present = is_ahead ? 0 : time};
-    return time;
-}
-
-// The last sample to have arrived counts, however far others lie in the future. But a forecast is read by its times, one
-// stray sample disturbs no query, and a window cannot follow a clock that is ahead.
-static uint64_t newest_that_counts(const sk_hearing *hearing, const sk_rule_input *input, input_facts *facts)
-{
-    sk_series_future *future = &input->memory->future;
-    uint64_t newest = input->series->newest.time, now_ms = hearing->now_ms, near_ms = now_ms + NEAR_MS;
-    bool is_same = future->newest == newest + 1;
-    facts->is_by_arrival = input->present_time;
-    if (input->present_time) return input->present_time == newest ? newest : note_outranking(hearing, input);
-    if (newest <= near_ms && !(is_same && future->present && !future->lead_ms)) {
-        // What has been the present value stays so, though the site's time has gone back.
-        bool is_due = newest <= now_ms + SK_PRESENT_SLACK_MS;
-        *future = (sk_series_future){.newest = newest + 1, .is_clocks = is_due || (is_same && future->is_clocks)};
-        facts->is_by_arrival = !is_due && future->is_clocks && input->reads_present;
-        return newest;
-    }
-    sk_sample before = {0}, after = input->series->newest;
-    bool has_before = sk_series_last_until(&facts->reader, sk_min(near_ms, newest - 1), &before);
-    if (!has_before) before.time = 0;
-    if (newest > near_ms && !sk_series_first_from(&facts->reader, near_ms + 1, &after)) after = input->series->newest;
-    // A mergeable space marks no sample as outranked, so only memory tells a new reading from one whose date has come.
-    bool is_unmarked = !input->keyspace && sk_hearing_is_wrong_date(hearing, NULL, newest);
-    sk_sample other;
-    bool was_there = is_unmarked && before.time && before.time == future->next &&
-                     sk_series_last_until(&facts->reader, before.time - 1, &other);
-    if (is_same) note_others(hearing, input, was_there ? other : before);
-    else note_newest(hearing, input, before, after);
-    future->from = sk_rule_later(future->present, sk_min(before.time, now_ms - 1)) + 1;
-    future->count = sk_series_count(input->series, future->from, newest);
-    future->late_time = 0;
-
-    bool is_forecast = has_before && input->reach_ms && declared_hold(input->series);
-    facts->is_by_arrival =
-        (future->is_clocks && input->reads_present) || (future->present && (!is_forecast || is_unmarked));
-    if (facts->is_by_arrival) return future->present ? future->present : newest;
-    if (newest <= now_ms + (input->reach_ms ? AHEAD_MS : FAR_AHEAD_MS)) return newest;
-    // A new leader has seen nothing arrive.
-    if (has_before && after.time > now_ms + FAR_AHEAD_MS && before.time + AHEAD_MS >= input->memory->heard_ms)
-        return before.time;
-    if (!input->reach_ms) return newest;
-    bool is_stray = has_before && after.time == newest && newest > now_ms + input->lookback_ms;
-    facts->is_ahead = !is_stray && !is_forecast;
-    return facts->is_ahead ? newest : before.time;
-}
 
 // A forecast has a hold, and goes on from the present without a gap, or has gone on since the step.
 static bool goes_on_as_forecast(const sk_hearing *hearing, const sk_series *series, sk_series_reader *reader)
 {
     sk_sample before, after;
-    uint64_t hold_ms = declared_hold(series), now_ms = hearing->now_ms;
+    uint64_t hold_ms = sk_declared_hold_ms(series), now_ms = hearing->now_ms;
     if (!hold_ms || !sk_series_last_until(reader, now_ms, &before) || !sk_series_first_from(reader, now_ms + 1, &after))
         return false;
     if (before.time > sk_outage_latest(site_of(hearing)).now_ms + AHEAD_MS) return true;
@@ -423,7 +318,10 @@ static void note_neighbours(const sk_hearing *hearing, const sk_rule_input *inpu
 static void gather_facts(const sk_hearing *hearing, const sk_rule *rule, const sk_rule_input *input, input_facts *facts)
 {
     note_renewal(hearing, input);
-    uint64_t newest = newest_that_counts(hearing, input, facts), first_invalid = 0;
+    sk_newest_standing standing = {0};
+    uint64_t newest = sk_newest_that_counts(hearing, input, &facts->reader, &standing), first_invalid = 0;
+    facts->is_ahead = standing.is_ahead;
+    facts->is_by_arrival = standing.is_by_arrival;
     note_neighbours(hearing, input, &facts->reader);
     input->memory->stranding.is_stranded = is_stranded(hearing, input, facts);
     if (input->memory->stranding.is_stranded) {
@@ -461,7 +359,7 @@ static bool has_lost_pace(const sk_rule_input *input)
 // The floor allows for a sensor whose rhythm is not known well. One that says "no value" needs no such allowance.
 static uint64_t hold_of(const sk_hearing *hearing, const sk_rule *rule, const sk_rule_input *input, input_facts *facts)
 {
-    uint64_t declared_ms = rule->idle_ms ? rule->idle_ms : declared_hold(input->series);
+    uint64_t declared_ms = rule->idle_ms ? rule->idle_ms : sk_declared_hold_ms(input->series);
     uint64_t least_ms = facts->invalid_ms ? 0 : input->lookback_ms;
     if (declared_ms) return declared_ms;
     if (!input->series->filled) return input->lookback_ms;
@@ -612,7 +510,6 @@ sk_input_verdict sk_rule_judge_input(const sk_hearing *hearing, const sk_rule *r
                                      const sk_reading_route *route)
 {
     input_facts facts;
-    facts.is_ahead = facts.is_by_arrival = false;
     sk_series_reader_init(&facts.reader, sk_rule_readings_of(&facts.readings, rule, input->series));
     gather_facts(hearing, rule, input, &facts);
     uint64_t hold_ms = hold_of(hearing, rule, input, &facts), now_ms = hearing->now_ms;

@@ -27,6 +27,8 @@
 #define SK_SUBJECT_RETENTION sk_slice_text("(retention)")
 #define SK_SUBJECT_UNHEARD   sk_slice_text("(unheard)") // the unheard devices that have no room for an alarm
 
+#define SK_FOLLOWS_CLOCK "follows a series as a clock that is ahead" // one complaint of SK_SUBJECT_CLOCK begins so
+
 static inline bool sk_subject_is_remark(sk_slice subject)
 {
     return sk_slice_equal(subject, SK_SUBJECT_PART) || sk_slice_equal(subject, SK_SUBJECT_RETENTION);
@@ -100,7 +102,9 @@ typedef struct sk_series_future {
     uint64_t arrived;     // the last reading that has appeared between those two, and so is surely new
     uint64_t late_time;   // of the last sample that the journal has called late
     uint64_t present;     // the time of a present reading that has come after the newest sample; 0: none has
-    bool is_clocks;       // the newest sample is a present reading, by a clock that is ahead of the site's
+    uint32_t late_lead_s; // how far ahead the last late sample since the newest was at its arrival; 0: none was
+    bool is_clocks;       // the samples ahead are readings, by a clock that is or was ahead of the site's
+    bool is_inherited;    // an earlier leader has found that, and the newest may not have been the last to come
 } sk_series_future;
 
 // Whether a sample at a once wrong date is left over from then. Its time alone does not tell.
