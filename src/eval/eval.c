@@ -114,6 +114,8 @@ static void run_one(sk_eval_run *run, sk_slice command, sk_reply *reply)
     sk_request_read_begin(&read, command);
     const sk_command *row = read.request.command;
     run->has_ceiling = row && run->setup->has_ceiling;
+    bool is_charged = row && run->setup->is_charged && sk_ceiling_is_exceeded(run->keyspace, 0);
+    uint64_t before = is_charged ? sk_ceiling_bytes(run->keyspace) : 0;
     sk_buffer notes[SK_PART_COUNT] = {0};
     bool guarded = row && !strncmp(row->name, "function|", strlen("function|")), done = row != NULL;
     for (size_t i = 0; i < SK_PART_COUNT; i++) {
@@ -126,6 +128,7 @@ static void run_one(sk_eval_run *run, sk_slice command, sk_reply *reply)
     for (size_t i = 0; guarded && i < SK_PART_COUNT; i++) {
         if (parts[i]->guard_functions) parts[i]->guard_functions(run, &notes[i]);
     }
+    if (is_charged) sk_eval_charge(run, sk_ceiling_user_account(run->setup->user), before);
     sk_request_read_end(&read);
     sk_eval_check_limits(run, reply->out->size);
 }
@@ -167,6 +170,16 @@ static void write_cancelled(const sk_eval_run *run, bool in_transaction, sk_buff
     sk_transaction_begin(run->entry);
 }
 
+// For a cancelled run. A write that is too large to be tried must not escape an administrator's account.
+static bool lacks_memory(sk_eval_run *run, sk_slice request)
+{
+    sk_slice error = sk_slice_text("-" SK_ERR_CEILING "\r\n");
+    if (run->setup->is_charged && !sk_is_locked_reply(sk_buffer_slice(&run->error)) &&
+        sk_ceiling_is_exceeded(run->keyspace, 0) && sk_ceiling_concerns(run->keyspace, request))
+        sk_buffer_set(&run->error, error);
+    return sk_slice_equal(sk_buffer_slice(&run->error), error);
+}
+
 // The fork must do the same deferred work as the replicas, once for each entry: a hash exists until its last expired
 // field is removed. An empty transaction does that, and moves the clock for the reads.
 static void begin_entry(const sk_eval_setup *setup, sk_buffer *entry, sk_buffer *answer)
@@ -198,6 +211,7 @@ bool sk_eval(const sk_eval_setup *setup, sk_slice request, sk_buffer *entry)
                        .work_max = fork->work + limits.work_max};
     run.flash_failures = sk_flash_failure_count(run.keyspace->flash);
     size_t before = fork->ops->memory(fork);
+    run.bytes_max = before + request.size + setup->growth_max;
     sk_buffer answer = {0};
     sk_reply reply = {.out = &answer, .resp = setup->context.resp};
     sk_transaction transaction;
@@ -218,7 +232,7 @@ bool sk_eval(const sk_eval_setup *setup, sk_slice request, sk_buffer *entry)
     if (setup->too_large && !setup->is_throttled)
         *setup->too_large =
             run.cancelled && large && !sk_is_locked_reply(sk_buffer_slice(&run.error)) && sk_eval_is_needed(request);
-    if (verbatim || (run.cancelled && !sk_eval_is_needed(request))) { // ordered as it came
+    if (verbatim || (run.cancelled && !sk_eval_is_needed(request) && !lacks_memory(&run, request))) { // as it came
         sk_buffer_clear(entry);
         sk_buffer_append_slice(entry, request);
     } else {

@@ -47,6 +47,7 @@ typedef struct sk_eval_setup {
     uint64_t turn_work_max;     // the node's quota, for work that can be split over entries. 0: none
     const bool *abandoned;      // stops it, and from then on `owner` is not used. May be NULL
     bool *too_large;            // set if the size of its data stopped it: see long_script.h. May be NULL
+    uint64_t growth_max;        // what its commands may make beyond their own size; 0: anything
     sk_log_sink *sink;
     void *owner;
     uint64_t (*cpu_ms)(void *owner);                   // used by the process so far
@@ -56,7 +57,8 @@ typedef struct sk_eval_setup {
     bool (*allows)(void *owner, const sk_request *call, sk_reply *refusal);
     const void *users; // for parts: sk_spaces.eval_users, or NULL if there are none
     bool may_lose;     // the space may lose acknowledged writes
-    bool has_ceiling;  // the space has one, and the user is a program (redis/keyspace/ceiling.h)
+    bool has_ceiling;  // the space has one that binds the user (redis/keyspace/ceiling.h)
+    bool is_charged;   // or one above which the user's account is charged
     bool is_throttled; // its user has wasted too much time (node/space/runaways.h)
 } sk_eval_setup;
 

@@ -103,6 +103,21 @@ void sk_eval_fcall(sk_eval_run *run, const sk_request *request, sk_reply *reply)
         sk_eval_script(run, request, &script, (uint32_t)function.meta, reply);
 }
 
+void sk_eval_fcall_for_rule(sk_eval_run *run, const sk_request *request, sk_reply *reply)
+{
+    if (!sk_ceiling_is_exceeded(run->keyspace, 2)) {
+        sk_eval_fcall(run, request, reply);
+        return;
+    }
+    sk_ceiling_account account = sk_ceiling_function_account(request->argv[1]);
+    uint64_t before = sk_ceiling_bytes(run->keyspace);
+    bool had_ceiling = run->has_ceiling;
+    run->has_ceiling |= sk_ceiling_is_spent(run->keyspace, account);
+    sk_eval_fcall(run, request, reply);
+    run->has_ceiling = had_ceiling;
+    sk_eval_charge(run, account, before);
+}
+
 // ---- LOAD and DELETE ----
 
 // False: there is none of that name.

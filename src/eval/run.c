@@ -18,7 +18,7 @@
 
 enum { COUNT_ARGUMENT = 2, KEYS_ARGUMENT = 3, STEPS_PER_UNIT = 100, SLICE_BUDGET = 1000, LOGGED_MAX = 1000 };
 
-enum { SHORT_REPLY_MAX = 64 };
+enum { SHORT_REPLY_MAX = 64, MADE_MIN = 4096 };
 
 // ---- Limits ----
 
@@ -79,6 +79,13 @@ static void query(sk_eval_run *run, const sk_command_context *context, sk_slice 
     job->ops->close(job);
 }
 
+// Only a command that makes far more than it brings is stopped, so that an alarm's is not blamed for what came before it.
+static bool has_made_too_much(const sk_eval_run *run, uint64_t expected)
+{
+    uint64_t bytes = sk_keyspace_bytes(run->keyspace);
+    return bytes > run->bytes_max && bytes > expected + MADE_MIN;
+}
+
 void sk_eval_command(sk_eval_run *run, const sk_command *row, sk_slice command, sk_reply *reply)
 {
     const sk_eval_setup *setup = run->setup;
@@ -102,7 +109,10 @@ void sk_eval_command(sk_eval_run *run, const sk_command *row, sk_slice command, 
     } else if (row->flags & SK_COMMAND_READ) {
         query(run, &context, command, out);
     } else {
+        uint64_t bytes = setup->growth_max ? sk_keyspace_bytes(run->keyspace) : 0;
         setup->fork->ops->apply(setup->fork, &context, command, out);
+        if (setup->growth_max && !sk_command_part(row) && has_made_too_much(run, bytes + command.size))
+            sk_eval_cancel(run, sk_slice_text("-" SK_ERR_CEILING "\r\n"));
         if (out->size > before && out->data[before] != '-') { // one that fails has changed nothing
             sk_transaction_add_encoded(run->entry, command);
             run->entry_count++;
@@ -128,6 +138,15 @@ void sk_eval_edit(sk_eval_run *run, sk_metadata_edit edit)
     sk_transaction_add_encoded(run->entry, sk_buffer_slice(&run->scratch));
     run->entry_count++;
     run->keyspace->machine.work += 1 + run->scratch.size / SK_WORK_BYTES;
+}
+
+void sk_eval_charge(sk_eval_run *run, sk_ceiling_account account, uint64_t before)
+{
+    uint64_t old = sk_metadata_counter(&run->keyspace->metadata, account.row).meta;
+    uint64_t added = sk_minus(old + sk_ceiling_bytes(run->keyspace), before);
+    if (added == old || run->cancelled) return;
+    sk_eval_edit(run,
+                 (sk_metadata_edit){.table = SK_TABLE_COUNTERS, .key = sk_slice_text(account.row), .number = added});
 }
 
 // ---- What a script calls ----
@@ -414,15 +433,6 @@ static bool has_crowded_out_readings(const sk_keyspace *keyspace, uint64_t bytes
     return bytes > bytes_before + allowed && !sk_eviction_is_on(keyspace) && sk_keyspace_is_crowded(keyspace, 0);
 }
 
-enum { WORKERS_BYTES = 512 * 1024 };
-
-// Likewise above a ceiling, where a leak may begin each of its scripts with a DEL. Workers get some room beyond it.
-static bool has_leaked(const sk_keyspace *keyspace, uint64_t programs_before)
-{
-    uint64_t ceiling = sk_ceiling_of(keyspace);
-    return programs_before > ceiling + ceiling / 64 + WORKERS_BYTES && sk_ceiling_bytes(keyspace) > programs_before;
-}
-
 bool sk_eval_script(sk_eval_run *run, const sk_request *request, sk_script_run *script, uint32_t flags, sk_reply *reply)
 {
     sk_script_engine *engine = obey_flags(run, request, flags, reply) ? sk_eval_engine(run, reply) : NULL;
@@ -431,7 +441,9 @@ bool sk_eval_script(sk_eval_run *run, const sk_request *request, sk_script_run *
     script->resp = reply->resp;
     script->world = sk_eval_world(run);
     uint64_t steps = 0, bytes_before = sk_keyspace_bytes(run->keyspace);
-    uint64_t programs_before = run->has_ceiling ? sk_ceiling_bytes(run->keyspace) : 0;
+    // It is taken back above a ceiling too, where a leak may begin each script with a DEL. Workers get a margin.
+    bool must_not_grow = run->has_ceiling && sk_ceiling_is_exceeded(run->keyspace, 1);
+    uint64_t programs_before = must_not_grow ? sk_ceiling_bytes(run->keyspace) : 0;
     size_t before = reply->out->size;
     // A text of the default space may be dropped while a long run pauses.
     sk_slice borrowed = script->text;
@@ -450,7 +462,7 @@ bool sk_eval_script(sk_eval_run *run, const sk_request *request, sk_script_run *
     } else if (has_crowded_out_readings(run->keyspace, bytes_before)) {
         sk_eval_cancel(run, sk_slice_text("-OOM the script would take room that is kept for sensors: nothing was done; "
                                           "delete keys, or raise the space's memory-max\r\n"));
-    } else if (programs_before && has_leaked(run->keyspace, programs_before)) {
+    } else if (must_not_grow && sk_ceiling_bytes(run->keyspace) > programs_before) {
         sk_eval_cancel(run, sk_slice_text("-" SK_ERR_CEILING "\r\n"));
     } else if (sk_is_locked_reply(result)) { // its node would run it again
         reply->out->size = before;

@@ -5,6 +5,7 @@
 #define SK_EVAL_RUN_H
 
 #include "eval/eval.h"
+#include "redis/keyspace/ceiling.h"
 #include "redis/keyspace/data.h"
 #include "redis/request.h"
 
@@ -19,12 +20,13 @@ typedef struct sk_eval_run {
     sk_buffer *entry;
     size_t entry_count, entry_size_max;
     uint64_t work_max;       // of the fork's counter
+    uint64_t bytes_max;      // of the fork, by the setup's growth_max
     uint64_t cpu_ms_max;     // 0: no script has asked for the time yet
     uint64_t timed_work;     // the fork's counter when the processor time was last read
     uint64_t end_cpu_ms;     // for the whole request; 0: not read yet
     uint64_t flash_failures; // when it began (redis/keyspace/flash.h)
     bool admitted;           // writes go on although the space is full
-    bool has_ceiling;        // as in the setup, but false for a part's order, such as a rule's step
+    bool has_ceiling;        // as in the setup, but a part's order has it only for a function that has leaked
     bool read_only;          // the script that runs
     bool cancelled;          // nothing of it is to take effect,
     sk_buffer error;         // and this is the reply
@@ -42,6 +44,8 @@ void sk_eval_check_limits(sk_eval_run *run, size_t reply_size);
 // A data command, encoded. Appends one reply, unless the run is cancelled.
 void sk_eval_command(sk_eval_run *run, const sk_command *row, sk_slice command, sk_reply *reply);
 void sk_eval_edit(sk_eval_run *run, sk_metadata_edit edit);
+// Charges or credits the change of sk_ceiling_bytes since it was `before`.
+void sk_eval_charge(sk_eval_run *run, sk_ceiling_account account, uint64_t before);
 sk_script_world sk_eval_world(sk_eval_run *run);
 void sk_eval_count_steps(sk_eval_run *run, uint64_t steps); // of Lua
 
@@ -58,6 +62,7 @@ typedef void sk_eval_handler(sk_eval_run *run, const sk_request *request, sk_rep
 sk_eval_handler sk_eval_text, sk_eval_sha, sk_eval_script_load;
 sk_eval_handler sk_eval_fcall, sk_eval_function_load, sk_eval_function_delete, sk_eval_function_list;
 sk_eval_handler sk_eval_function_dump, sk_eval_function_restore;
+void sk_eval_fcall_for_rule(sk_eval_run *run, const sk_request *request, sk_reply *reply); // with its account
 bool sk_eval_has_function(const sk_eval_run *run, sk_slice name);
 
 // What a part runs at the leader (redis/parts.def). Any field may be NULL.

@@ -189,6 +189,76 @@ def only_growth_is_refused():
         only_programs_are_closed(site)
 
 
+def only_the_leaking_administrator_is_stopped():
+    with Site(1, MEMORY) as site, site.program() as leaky, site.user("owner", "~*", "&*", "+@all") as owner:
+        expect(leak(leaky, page, most=500), None)
+        site.make_short(1)
+        leaky.call("SET", "p:large", "x" * 4 * MB)
+        check(is_stopped(leaky), "a leak goes on")
+        check(has_no_error(owner.pipeline([page("p:steady")] * 200)), "an administrator pays for a program's leak")
+        check(is_stopped(owner), "an administrator's leak goes on")
+        with site.user("scripter", "~*", "&*", "+@all") as scripter:
+            check(is_stopped(scripter, lambda key: ("EVAL", "redis.call('SET', KEYS[1], ARGV[1])", 1, key, VALUE)), "its script's")
+        site.call(1, "SET", "of-an-administrator", 1)
+        repairs = [("DEL", "p:steady"), ("ACL", "SETUSER", "scripter", "off"), ("RULE", "CREATE", "cold", "WHEN", "air < 0"),
+                   ("FUNCTION", "LOAD", "#!lua name=mended\nredis.register_function('mended', function() end)"),
+                   ("TS.ADD", "air{room=9}", "*", 20), ("XADD", "alarms", "*", "test", 1), ("SET", "connector:a", 1)]
+        replies = owner.pipeline(repairs)
+        check(has_no_error(replies), replies)
+        site.leave(1, 1024 * MB)
+        wait_for("there is room again", lambda: has_no_error(leaky.pipeline([string("p:a")]) + owner.pipeline([string("p:a")])))
+        site.make_short(1)
+        check(is_stopped(leaky), "a second leak goes on")
+        owner.call(*string("p:b"))
+
+
+def only_the_leaking_function_is_stopped():
+    library = """#!lua name=site
+        redis.register_function('hoard', function() redis.call('SET', 'kept' .. redis.call('INCR', 'n'), ('x'):rep(50000)) end)
+        redis.register_function('note', function() redis.call('RPUSH', 'notes', 'opened') end)"""
+    with Site(1, MEMORY) as site, site.program() as leaky:
+        site.pipeline(1, [("FUNCTION", "LOAD", library), ("RULE", "CREATE", "hoard", "STREAM", "doors", "CALL", "hoard"),
+                          ("RULE", "CREATE", "note", "STREAM", "doors", "CALL", "note")])
+        expect(leak(leaky, page, most=500), None)
+        site.make_short(1)
+        site.pipeline(1, [("XADD", "doors", "*", "open", 1)] * 300)
+        wait_for("a leaking function fails", lambda: SHORT in str(site.call(1, "XRANGE", "rule:hoard:errors", "-", "+", "COUNT", 1)))
+        wait_for("the owner is told", lambda: "The rule hoard fails" in site.status())
+        site.call(1, "XADD", "doors", "*", "open", 1)
+        wait_for("another function goes on", lambda: site.call(1, "LLEN", "notes") == 301)
+        site.alarm_works()
+
+
+def short_commands_make_large_values():
+    def make(count, size):
+        return [("SETRANGE", f"p:made{n}", size, "x") for n in range(count)]
+
+    with Site(1, MEMORY) as site, site.program() as leaky:
+        expect(leak(leaky, page, most=500), None)
+        site.make_short(1)
+        made = leaky.pipeline(make(1000, 60_000)).count(60_001)
+        check(made < 100, f"a pipeline has made {made} values")
+        site.pipeline(1, [("DEL", key) for _, key, *_ in make(made, 0)])
+        site.leave(1, 150 * MB)
+        wait_for("it has room", lambda: site.call(1, "PING") and "no longer short" in site.log(1))
+        for count, size in ((30, 5 * MB), (150, MB)):
+            refusal = str(leaky.pipeline([("MULTI",), *make(count, size), ("EXEC",)])[-1])
+            check(refusal.startswith("EXECABORT") and SHORT in refusal, refusal)
+        bits = [("SETBIT", "p:bits", 8 * MB, 1)] * 31
+        check(has_no_error(leaky.pipeline([("MULTI",), *bits, ("EXEC",)])), "a transaction that makes little is refused")
+
+        site.leave(1, 150 * MB)
+        pool = [site.program() for _ in range(4)]
+        for number, client in enumerate(pool):
+            client.send(b"".join(client.encode(name, f"{key}.{number}", *rest) for name, key, *rest in make(1000, 60_000)))
+        for client in pool:
+            for _ in range(1000):
+                with contextlib.suppress(RespError):
+                    client.read()
+        check(is_stopped(leaky), "a leak goes on")
+        site.alarm_works()
+
+
 def a_majority_counts():
     with Site(3, MEMORY) as site:
         leader = site.leader()
@@ -235,6 +305,9 @@ def main():
         if re.search(rb"__[atm]san_init", daemon.read()):
             cannot_run("a sanitizer needs far more memory")
     only_growth_is_refused()
+    only_the_leaking_administrator_is_stopped()
+    only_the_leaking_function_is_stopped()
+    short_commands_make_large_values()
     a_majority_counts()
     a_careless_program(lambda key: ("SET", key, "x" * 200_000), 50, restarts=3 if LONG else 1)
     if LONG:

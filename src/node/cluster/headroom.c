@@ -73,11 +73,18 @@ static bool order_ceilings(const sk_spaces *spaces, const space_survey *all, boo
         if (space->applied_epoch != space->status.epoch && !sk_engine_is_settled(sk_engine_of(space))) continue;
         were_any = true;
         sk_buffer_clear(&entry);
-        sk_ceiling_write(&entry, are_wanted ? ceiling_for(sk_ceiling_bytes(keyspace), all, left, reserve) : 0);
+        sk_ceiling_write(&entry, keyspace,
+                         are_wanted ? ceiling_for(sk_ceiling_bytes(keyspace), all, left, reserve) : 0);
         sk_engine_order_first(sk_engine_of(space), sk_buffer_slice(&entry));
     }
     sk_buffer_deinit(&entry);
     return were_any;
+}
+
+// What one request may make beyond its own size. Small elements take twice that, and the leader may hold them twice.
+static uint64_t growth_max_for(uint64_t left, uint64_t reserve)
+{
+    return left > 4 * reserve ? 0 : sk_minus(left, reserve / 2) / 4 + reserve / 64;
 }
 
 // ---- Who is short ----
@@ -133,6 +140,10 @@ void sk_headroom_turn(sk_headroom *headroom, sk_engines *engines, sk_health *hea
 
     enum memory_need need = is_on ? need_of_site(health) : HAS_ROOM;
     engines->is_memory_short = need == IS_SHORT;
+    engines->growth_max = growth_max_for(need == IS_SHORT ? sk_min(left, reserve)
+                                         : hold_much      ? left
+                                                          : UINT64_MAX,
+                                         reserve);
     headroom->is_watchful = all.has_ceilings || need == IS_SHORT;
     if (need != UNSURE && env->now >= headroom->order_at &&
         order_ceilings(spaces, &all, need == IS_SHORT, left, reserve))

@@ -3,7 +3,8 @@
 // A node is *short* of memory while less than its *reserve* is really free, and programs hold more than a sixteenth of
 // that. The leader of each space then orders a *ceiling* for the programs' data there (redis/keyspace/ceiling.h), a little
 // above what they hold. It does so too if no majority would be left without the members that are short. A node without
-// its reserve also closes programs' largest connections.
+// its reserve also closes programs' largest connections. Short commands can make large values faster than any of this
+// takes effect. So from four reserves down, a leader also bounds what is in flight, and what one request makes.
 //
 // Invariants
 //   H1  A ceiling never moves. It is lifted once there is room, so a later one again begins with about the reserve free.

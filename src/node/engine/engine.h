@@ -62,6 +62,7 @@ typedef struct sk_engines {
     sk_ns log_again_at, log_pause;   // backoff after a failed write
     bool healing;                    // the log was damaged and some space is still being refilled
     sk_ns unmark_at[SK_WAL_MARKERS]; // when to remove each of the log's markers
+    uint64_t growth_max;             // of one request (cluster/headroom.h); 0: there is plenty of memory
     bool is_any_disk_low;            // of any member (cluster/disks.h)
     bool is_memory_short;            // of the site (cluster/headroom.h)
     bool damage_suspected;           // a file for a peer could not be read, or arrived damaged: the scrub shall look
@@ -144,7 +145,7 @@ typedef struct sk_engine {
     uint64_t refused;   // the last submit that the replica refused
     sk_ns hold_until;   // hold.h
     uint64_t goal;      // behind.h
-    uint64_t ordered;   // bytes submitted since all entries were last found applied
+    uint64_t ordered;   // bytes submitted, and those that they may make, since all entries were last found applied
 
     // confirm.h
     sk_future confirmation;

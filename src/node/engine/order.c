@@ -35,42 +35,75 @@ static const sk_user *user_of(const sk_space *space, const sk_envelope *envelope
     return sk_user_by_id(&space->all->users->table, id == SK_USER_ANONYMOUS ? SK_USER_DEFAULT : id);
 }
 
-static bool is_of_program(const sk_space *space, const sk_envelope *envelope)
+enum writer_kind { EXEMPT, PROGRAM, ADMINISTRATOR };
+
+static enum writer_kind writer_of(const sk_space *space, const sk_envelope *envelope)
 {
-    return envelope->command.size && !(envelope->flags & SK_ENVELOPE_CONTROL) && space->id != SK_SPACE_SYSTEM &&
-           envelope->caller.user != SK_USER_NODE && sk_acl_is_program(user_of(space, envelope));
+    if (!envelope->command.size || (envelope->flags & SK_ENVELOPE_CONTROL) || space->id == SK_SPACE_SYSTEM ||
+        envelope->caller.user == SK_USER_NODE)
+        return EXEMPT;
+    const sk_user *user = user_of(space, envelope);
+    return sk_acl_is_program(user) ? PROGRAM : user && sk_acl_is_administrator(user) ? ADMINISTRATOR : EXEMPT;
 }
 
-static bool has_ceiling(const sk_space *space, const sk_envelope *envelope)
+// EXEMPT without a ceiling. An administrator who has spent its account is a program.
+static enum writer_kind writer_under_ceiling(const sk_space *space, const sk_envelope *envelope)
 {
     const sk_keyspace *keyspace = envelope->caller.user > SK_USER_NODE ? sk_keyspace_of(space->machine) : NULL;
-    return keyspace && sk_ceiling_of(keyspace) && is_of_program(space, envelope);
+    enum writer_kind writer = keyspace && sk_ceiling_of(keyspace) ? writer_of(space, envelope) : EXEMPT;
+    if (writer != ADMINISTRATOR) return writer;
+    return sk_ceiling_is_spent(keyspace, sk_ceiling_user_account(user_of(space, envelope)->id)) ? PROGRAM : writer;
 }
 
-// A ceiling judges by what has been applied, so that must not be far behind. The log may even hold the ceiling itself.
+// 0 while there is plenty of memory.
+static uint64_t weight_of(const sk_space *space, const sk_envelope *envelope)
+{
+    if (!sk_engine_of(space)->all->growth_max || !envelope->command.size || (envelope->flags & SK_ENVELOPE_CONTROL))
+        return 0;
+    bool is_light = envelope->row && !(envelope->row->flags & SK_COMMAND_RMW) && !sk_is_transaction(envelope->command);
+    return is_light ? 0 : sk_brake_weight(space, envelope->command);
+}
+
+// Memory is judged by what has been applied, so that must not be far behind. The log may even hold a ceiling.
 static bool awaits_ceiling(sk_engine *engine, const sk_envelope *envelope)
 {
     const sk_space *space = &engine->space;
+    const sk_engines *all = engine->all;
     bool replays = sk_space_replays(space) && sk_site_is_protected(&space->all->cache.known);
-    if ((!engine->all->is_memory_short && !replays) || !sk_space_leads(space) || !is_of_program(space, envelope))
+    uint64_t unjudged_max = UNJUDGED_BYTES_MAX + (all->is_memory_short ? 0 : all->growth_max / 16);
+    if ((!replays && (!all->growth_max || engine->ordered < unjudged_max)) || !sk_space_leads(space)) return false;
+    if (sk_engine_is_settled(engine)) {
+        engine->ordered = 0;
         return false;
-    if (!sk_engine_is_settled(engine)) return replays || engine->ordered >= UNJUDGED_BYTES_MAX;
-    engine->ordered = 0;
-    return false;
+    }
+    enum writer_kind writer = writer_of(space, envelope);
+    const sk_keyspace *keyspace = sk_keyspace_of(space->machine);
+    if (writer != ADMINISTRATOR || !keyspace) return writer == PROGRAM;
+    return sk_eval_is_needed(envelope->command) || sk_ceiling_concerns(keyspace, envelope->command);
 }
 
-// A repeated ONCE must get its first reply, and not a refusal. Only the fork knows of a first call that is on its way.
-static bool is_once_under_ceiling(const sk_space *space, const sk_envelope *envelope)
+// Only the fork shows what a request really adds. And a repeated ONCE must get its first reply, and not a refusal, but
+// only the fork knows of a first call that is on its way.
+static bool must_be_tried(const sk_space *space, const sk_envelope *envelope)
 {
+    uint64_t growth_max = sk_engine_of(space)->all->growth_max;
+    if (!growth_max && !sk_is_transaction(envelope->command)) return false;
+    enum writer_kind writer = writer_under_ceiling(space, envelope);
+    bool is_heavy = weight_of(space, envelope) > growth_max;
+    if (writer == EXEMPT && !is_heavy) return false;
     sk_transaction transaction;
-    return sk_is_transaction(envelope->command) && has_ceiling(space, envelope) &&
-           sk_transaction_read(envelope->command, &transaction) == 0 && transaction.answer == SK_ANSWER_ONCE;
+    bool is_wrapped = sk_transaction_read(envelope->command, &transaction) == 0;
+    if (is_wrapped && !sk_transaction_is_request(&transaction)) return false;
+    if (writer == PROGRAM && is_wrapped && transaction.answer == SK_ANSWER_ONCE) return true;
+    const sk_keyspace *keyspace = sk_keyspace_of(space->machine);
+    bool is_charged = writer == ADMINISTRATOR && sk_ceiling_is_exceeded(keyspace, 0);
+    return keyspace && (is_heavy || is_charged) && sk_ceiling_concerns(keyspace, envelope->command);
 }
 
 // True: space->reply has the error.
 static bool is_above_ceiling(sk_space *space, const sk_envelope *envelope)
 {
-    if (!has_ceiling(space, envelope)) return false;
+    if (writer_under_ceiling(space, envelope) != PROGRAM) return false;
     sk_buffer_clear(&space->reply);
     return sk_ceiling_refuses(sk_keyspace_of(space->machine), envelope->command,
                               &(sk_reply){.out = &space->reply, .resp = 2});
@@ -82,7 +115,7 @@ static bool is_script(const sk_space *space, const sk_envelope *envelope)
 {
     if ((envelope->flags & SK_ENVELOPE_CONTROL) || !space->machine->ops->fork) return false;
     return (envelope->row ? sk_eval_is_needed_for(envelope->row) : sk_eval_is_needed(envelope->command)) ||
-           is_once_under_ceiling(space, envelope);
+           must_be_tried(space, envelope);
 }
 
 // A new leader of the system space may have changes of users in its log that it has not applied yet.
@@ -199,7 +232,10 @@ static sk_eval_setup setup_of(sk_space *space, sk_script_owner *owner, sk_machin
     setup.turn_work_max = space->env->config.turn_work_max;
     setup.user = envelope->caller.user == SK_USER_ANONYMOUS ? SK_USER_DEFAULT : envelope->caller.user;
     const sk_user *user = user_of(space, envelope);
-    setup.has_ceiling = has_ceiling(space, envelope);
+    enum writer_kind writer = writer_under_ceiling(space, envelope);
+    setup.has_ceiling = writer == PROGRAM;
+    setup.is_charged = writer == ADMINISTRATOR;
+    setup.growth_max = sk_engine_of(space)->all->growth_max;
     setup.maker = sk_user_as_maker(user);
     setup.sender = sk_user_as_sender(user);
     setup.database = space->id == SK_SPACE_DEFAULT ? 0 : space->number;
@@ -292,6 +328,7 @@ static bool hand_over(sk_engine *engine, const sk_envelope *envelope)
 {
     sk_slice entry = make_entry(engine, envelope);
     uint64_t request = sk_submit_id(envelope);
+    uint64_t weight = weight_of(&engine->space, envelope);
     engine->refused = 0;
     // Changes to the cluster gain nothing from being applied at their origin before the leader.
     sk_node_id origin = engine->space.id == SK_SPACE_SYSTEM ? 0 : envelope->origin;
@@ -301,7 +338,7 @@ static bool hand_over(sk_engine *engine, const sk_envelope *envelope)
                                                  .weight = sk_risk_weigh(engine, envelope),
                                                  .origin = origin}});
     if (engine->refused == request) return false;
-    engine->ordered += entry.size + SK_RECORD_COST;
+    engine->ordered += entry.size + SK_RECORD_COST + weight;
     return true;
 }
 

@@ -1,9 +1,14 @@
 #include "redis/keyspace/ceiling.h"
 
+#include <stdio.h>
+#include "base/hash.h"
+#include "base/words.h"
 #include "redis/keyspace/admit.h"
 #include "redis/part.h"
 
-static const char row[] = "ceiling";
+enum { MARGIN_MIN = 512 * 1024, ACCOUNT_MAX = 512 * 1024 };
+
+static const char row[] = "ceiling"; // the rows of accounts begin so too
 
 uint64_t sk_ceiling_of(const sk_keyspace *keyspace)
 {
@@ -16,23 +21,54 @@ uint64_t sk_ceiling_bytes(const sk_keyspace *keyspace)
     return sk_keyspace_is_protected(keyspace) ? sk_keyspace_programs_bytes(keyspace) : sk_keyspace_bytes(keyspace);
 }
 
-bool sk_ceiling_is_exceeded(const sk_keyspace *keyspace)
+bool sk_ceiling_is_exceeded(const sk_keyspace *keyspace, unsigned margins)
 {
     uint64_t ceiling = sk_ceiling_of(keyspace);
-    return ceiling && sk_ceiling_bytes(keyspace) > ceiling;
+    return ceiling && sk_ceiling_bytes(keyspace) > ceiling + margins * (MARGIN_MIN + ceiling / 64);
 }
 
-void sk_ceiling_write(sk_buffer *out, uint64_t ceiling)
+static void add_edit(sk_buffer *out, sk_slice key, uint64_t number)
 {
     sk_buffer edit = {0};
-    sk_metadata_edit_write(&edit, &(sk_metadata_edit){.kind = ceiling ? SK_EDIT_PUT : SK_EDIT_REMOVE,
+    sk_metadata_edit_write(&edit, &(sk_metadata_edit){.kind = number ? SK_EDIT_PUT : SK_EDIT_REMOVE,
                                                       .table = SK_TABLE_COUNTERS,
-                                                      .key = sk_slice_text(row),
-                                                      .number = ceiling});
-    sk_transaction_begin(out);
+                                                      .key = key,
+                                                      .number = number});
     sk_transaction_add_encoded(out, sk_buffer_slice(&edit));
-    sk_transaction_end_given(out, 0, sk_slice_text("+OK\r\n"));
     sk_buffer_deinit(&edit);
+}
+
+void sk_ceiling_write(sk_buffer *out, const sk_keyspace *keyspace, uint64_t ceiling)
+{
+    sk_slice name = sk_slice_text(row);
+    sk_tree_cursor cursor;
+    sk_transaction_begin(out);
+    sk_tree_seek(&cursor, &keyspace->metadata.tables[SK_TABLE_COUNTERS], name);
+    for (sk_slice key; sk_tree_next(&cursor, &key, NULL) && sk_text_begins(key, name);) add_edit(out, key, 0);
+    if (ceiling) add_edit(out, name, ceiling);
+    sk_transaction_end_given(out, 0, sk_slice_text("+OK\r\n"));
+}
+
+static sk_ceiling_account account_of(char kind, uint64_t id)
+{
+    sk_ceiling_account account;
+    snprintf(account.row, sizeof account.row, "%s %c%llx", row, kind, (unsigned long long)id);
+    return account;
+}
+
+sk_ceiling_account sk_ceiling_user_account(uint32_t user)
+{
+    return account_of('u', user);
+}
+
+sk_ceiling_account sk_ceiling_function_account(sk_slice name)
+{
+    return account_of('f', sk_hash64(0, name.data, name.size));
+}
+
+bool sk_ceiling_is_spent(const sk_keyspace *keyspace, sk_ceiling_account account)
+{
+    return sk_metadata_counter(&keyspace->metadata, account.row).meta > ACCOUNT_MAX;
 }
 
 static bool adds_for_program(const sk_keyspace *keyspace, sk_slice command)
@@ -47,20 +83,23 @@ static bool adds_for_program(const sk_keyspace *keyspace, sk_slice command)
     return adds;
 }
 
+bool sk_ceiling_concerns(const sk_keyspace *keyspace, sk_slice request)
+{
+    sk_transaction transaction;
+    if (sk_transaction_read(request, &transaction) < 0) return adds_for_program(keyspace, request);
+    if (!sk_transaction_is_request(&transaction) && transaction.answer != SK_ANSWER_STEP) return false;
+    for (sk_slice command; sk_transaction_next(&transaction, &command);) {
+        if (adds_for_program(keyspace, command)) return true;
+    }
+    return false;
+}
+
 bool sk_ceiling_refuses(const sk_keyspace *keyspace, sk_slice request, sk_reply *reply)
 {
     sk_transaction transaction;
-    if (!sk_ceiling_is_exceeded(keyspace)) return false;
-    if (sk_transaction_read(request, &transaction) < 0) {
-        bool adds = adds_for_program(keyspace, request);
-        if (adds) sk_reply_error(reply, SK_ERR_CEILING);
-        return adds;
-    }
-    if (transaction.answer != SK_ANSWER_EACH && transaction.answer != SK_ANSWER_STEP) return false;
-    for (sk_slice command; sk_transaction_next(&transaction, &command);) {
-        if (!adds_for_program(keyspace, command)) continue;
-        sk_reply_error(reply, "EXECABORT Transaction discarded because of: " SK_ERR_CEILING);
-        return true;
-    }
-    return false;
+    if (!sk_ceiling_is_exceeded(keyspace, 0) || !sk_ceiling_concerns(keyspace, request)) return false;
+    bool is_wrapped = sk_transaction_read(request, &transaction) == 0;
+    if (is_wrapped && transaction.answer == SK_ANSWER_ONCE) return false; // it may be a repetition
+    sk_reply_errorf(reply, "%s" SK_ERR_CEILING, is_wrapped ? "EXECABORT Transaction discarded because of: " : "");
+    return true;
 }

@@ -1,6 +1,13 @@
 // How much programs may hold in a space while the site is short of memory (node/cluster/headroom.h).
 //
-// The ceiling is replicated, but decides no outcome: only the leader reads it, before it orders a program's request.
+// It binds programs at once. Each administrator, and each function that rules call, has an *account* of what it has added
+// above the ceiling, and is bound like a program once that is spent. So only its own leak stops it.
+//
+//     the ceiling          programs may not add; administrators are charged
+//     one margin above     workers' scripts may not add either
+//     two margins above    rules' functions are charged. Others' leaks seldom get so far
+//
+// All this is replicated, but decides no outcome: only the leader reads it, before it orders a request.
 #ifndef SK_REDIS_KEYSPACE_CEILING_H
 #define SK_REDIS_KEYSPACE_CEILING_H
 
@@ -9,12 +16,23 @@
 
 #define SK_ERR_CEILING SK_ERR_OOM " The site is short of memory: delete keys, or give its machines more"
 
-uint64_t sk_ceiling_of(const sk_keyspace *keyspace);      // 0: there is none
-uint64_t sk_ceiling_bytes(const sk_keyspace *keyspace);   // what counts against it
-bool sk_ceiling_is_exceeded(const sk_keyspace *keyspace); // false without one
-void sk_ceiling_write(sk_buffer *out, uint64_t ceiling);  // appends the entry that sets it
+uint64_t sk_ceiling_of(const sk_keyspace *keyspace);                        // 0: there is none
+uint64_t sk_ceiling_bytes(const sk_keyspace *keyspace);                     // what counts against it
+bool sk_ceiling_is_exceeded(const sk_keyspace *keyspace, unsigned margins); // false without one
+// Appends the entry that sets it, and empties all accounts.
+void sk_ceiling_write(sk_buffer *out, const sk_keyspace *keyspace, uint64_t ceiling);
 
-// For a program's command, encoded, or each of its transaction. True: the error has been replied.
+typedef struct sk_ceiling_account {
+    char row[32];
+} sk_ceiling_account;
+
+sk_ceiling_account sk_ceiling_user_account(uint32_t user);
+sk_ceiling_account sk_ceiling_function_account(sk_slice name);
+bool sk_ceiling_is_spent(const sk_keyspace *keyspace, sk_ceiling_account account);
+
+// Whether a command, encoded, or one of a transaction, may add to what counts against a ceiling.
+bool sk_ceiling_concerns(const sk_keyspace *keyspace, sk_slice request);
+// For a request of somebody whom the ceiling binds. True: the error has been replied.
 bool sk_ceiling_refuses(const sk_keyspace *keyspace, sk_slice request, sk_reply *reply);
 
 #endif

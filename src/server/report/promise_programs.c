@@ -103,7 +103,7 @@ static void judge_services(sk_node *node, sk_promises *out)
 static void judge_room(const sk_node *node, const sk_space *space, sk_promises *out)
 {
     const sk_keyspace *keyspace = copy_of(space);
-    if (keyspace && sk_ceiling_is_exceeded(keyspace)) {
+    if (keyspace && sk_ceiling_is_exceeded(keyspace, 0)) {
         sk_promises_add(out,
                         (sk_promise){SK_PROMISE_BROKEN, PRINT("programs/%s", space->name), "Programs have no more room",
                                      PRINT("The site is short of memory, so programs' data in the space %s may not "

@@ -271,7 +271,7 @@ bool sk_rule_input_call(sk_rule_step *step, sk_slice key, size_t count, const sk
     sk_buffer_clear(&step->reply);
     run->admitted = false;
     if (run->setup->context.level >= SK_LEVEL_6) run->last_word = mark_automatic;
-    sk_eval_fcall(run, &call, &reply);
+    sk_eval_fcall_for_rule(run, &call, &reply);
     run->last_word = NULL;
     renew_limits(run);
     if (run->cancelled) sk_buffer_set(&step->reply, sk_buffer_slice(&run->error));
