@@ -149,6 +149,37 @@ static void a_slow_clock_releases_and_a_backlog_does_not(void **state)
     follow_slow_clock("RULE CREATE cut WHEN 'max(x) > 80' SEVERITY critical TO told " STOPS_BOILER);
 }
 
+static void report_behind(group *g, int behind_ms, int value, int times)
+{
+    for (int i = 0; i < times; i++) {
+        char line[64];
+        snprintf(line, sizeof line, "TS.ADD x %lld %d", (long long)group_wall_ms(g) - behind_ms, value);
+        call(g, line);
+        group_run(g, 5 * SK_S);
+    }
+}
+
+static void the_warning_of_mixed_windows_goes_on(void **state)
+{
+    group g;
+    open_site(&g);
+    call(&g, "TS.CREATE x HOLD 5m DUPLICATE_POLICY last LABELS __name__ x");
+    call(&g, "RULE CREATE cut WHEN 'x > 80' WINDOW 20000 AGGREGATION avg SEVERITY critical TO told " STOPS_BOILER
+             " SAFE off UNKNOWN 1s");
+    call(&g, "RULE CREATE total WHEN 'x > 5000' WINDOW 20000 AGGREGATION sum UNKNOWN 1s TO totals");
+    report_behind(&g, 0, 20, 24);
+    report_behind(&g, 102500, 95, 8);
+    assert_true(replies(&g, "XRANGE sent - +", "OFF"));
+    assert_true(replies(&g, "XRANGE totals - +", "share its windows"));
+    call(&g, "XTRIM sent MAXLEN 0");
+    fail_over(&g);
+    report_behind(&g, 102500, 95, 4);
+    assert_true(replies(&g, "XLEN told", ":1\r"));
+    assert_true(replies(&g, "XLEN totals", ":1\r"));
+    assert_false(replies(&g, "XRANGE sent - +", "ON"));
+    group_close(&g);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -156,6 +187,7 @@ int main(void)
         cmocka_unit_test(a_cool_reading_releases_no_critical_cut_out),
         cmocka_unit_test(a_probe_that_is_edited_away_in_a_pause_is_told_and_latches),
         cmocka_unit_test(a_slow_clock_releases_and_a_backlog_does_not),
+        cmocka_unit_test(the_warning_of_mixed_windows_goes_on),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

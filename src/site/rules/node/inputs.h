@@ -84,7 +84,7 @@ typedef struct sk_watched_input {
     bool is_outdated;        // see state/outdated.h
     bool warns_of_clock;     // see passed_over.h
     bool warns_of_forecast;  // likewise
-    bool warns_of_step_back; // likewise
+    uint16_t mixed_minutes;  // likewise: for how much longer it warns of a step back
     uint64_t stale_since_ms; // by the space's clock
     sk_input_zeros zeros;
     sk_input_upload upload;

@@ -1,6 +1,7 @@
 #include "site/rules/node/passed_over.h"
 
 #include <math.h>
+#include <stdlib.h>
 #include "base/hash.h"
 #include "base/level.h"
 #include "base/numbers.h"
@@ -16,6 +17,7 @@
 
 enum { MINUTE_MS = 60 * 1000, WARNS_MS = 24 * 60 * MINUTE_MS };
 enum { BLIND_LOOK_MS = 5000 }; // neither the alarm nor the deletion of an old sample wakes an input
+enum { SMALL_STEP_MS = 30 * 1000 }; // time servers set clocks back by so much, which is worth no alarm
 #define FORECAST_MAX_MS ((uint64_t)31 * 24 * 60 * MINUTE_MS)
 // In samples. Without a window, a week of readings every five seconds fits.
 enum { WORK_MAX = 512 * 1024, WINDOW_WORK = 2 };
@@ -237,54 +239,146 @@ static clock_warning ask_of_clock(rule_trial *self)
 
 // ---- Windows after a step back ----
 
-// Whether calm samples in a window can hide one that is beyond the limit.
-static bool can_be_diluted(const sk_rule *rule)
+static bool can_be_mixed(const sk_rule *rule)
 {
-    if (!sk_rule_is_of_series(rule) || !rule->window_ms || !rule->threshold) return false;
-    bool takes_worst = (rule->aggregator == SK_AGGREGATE_MAX && rule->threshold == SK_RULE_ABOVE) ||
-                       (rule->aggregator == SK_AGGREGATE_MIN && rule->threshold == SK_RULE_BELOW);
-    return !takes_worst && sk_rule_measure(rule) == SK_MEASURE_LEVEL;
+    return sk_rule_is_of_series(rule) && rule->window_ms && rule->threshold;
 }
 
-// Whether one in `parts` of the valid samples of the window up to `time` is beyond the limit.
-static bool has_share_beyond(rule_trial *self, uint64_t time, size_t parts)
+// Calm samples hide no peak from such a window.
+static bool takes_worst(const sk_rule *rule)
+{
+    return (rule->aggregator == SK_AGGREGATE_MAX && rule->threshold == SK_RULE_ABOVE) ||
+           (rule->aggregator == SK_AGGREGATE_MIN && rule->threshold == SK_RULE_BELOW);
+}
+
+// What a window's level may be by its new samples alone.
+typedef struct new_level {
+    bool is_in_doubt; // the rule's verdict depends on which samples those are
+    bool may_be_beyond;
+} new_level;
+
+static int compare_values(const void *one, const void *other)
+{
+    double left = *(const double *)one, right = *(const double *)other;
+    return (left > right) - (left < right);
+}
+
+// Nothing stored tells new samples from old ones, but about half are new, and seldom less than a third. So their level
+// lies between that of the window's lowest third and that of its highest. The window ends with `time`.
+static new_level judge_thirds(rule_trial *self, uint64_t time, bool is_firing)
 {
     enum { SAMPLES_MAX = 256 }; // the newest stand for a longer window
-    size_t seen = 0, valid = 0, beyond = 0;
+    const sk_rule_view *view = &self->view;
+    double values[SAMPLES_MAX];
+    size_t seen = 0, count = 0;
     sk_sample sample = {.time = time + 1};
     while (seen < SAMPLES_MAX && sample.time && sk_series_last_until(&self->reader, sample.time - 1, &sample) &&
            time - sample.time < self->rule->window_ms) {
         seen++;
-        if (!sk_rule_is_valid(self->rule, sample.value)) continue;
-        valid++;
-        beyond += sk_rule_crosses(&self->view, false, sample.value);
+        if (sk_rule_is_valid(self->rule, sample.value)) values[count++] = sample.value;
     }
     self->work += seen / SK_SERIES_WORK_SAMPLES;
-    return beyond && beyond * parts >= valid;
+    qsort(values, count, sizeof *values, compare_values);
+    sk_aggregate lower = {0}, upper = {0};
+    // From the middle outward, so that the `last` of each third is its extreme.
+    for (size_t left = (count + 2) / 3; left; left--) {
+        sk_aggregate_add(&lower, &(sk_sample){lower.count, values[left - 1]}, 1);
+        sk_aggregate_add(&upper, &(sk_sample){upper.count, values[count - left]}, 1);
+    }
+    enum sk_aggregator how = self->rule->aggregator == SK_AGGREGATE_TWA ? SK_AGGREGATE_AVG : self->rule->aggregator;
+    double low = sk_aggregate_value(&lower, how), high = sk_aggregate_value(&upper, how);
+    return (new_level){sk_rule_crosses(view, is_firing, low) != sk_rule_crosses(view, is_firing, high),
+                       sk_rule_crosses(view, false, low) || sk_rule_crosses(view, false, high)};
 }
 
-// About half of a window's samples are new, so a third is no spike. The warning outlasts the old samples until the rule
-// fires, or its cut-out would let go in between. Late writes wake the input, and so does any while it warns.
-static clock_warning ask_of_step_back(rule_trial *self)
+// A peak may be over before the rule follows the clock, or before the next look. So a few earlier windows count too.
+static new_level judge_recent_thirds(rule_trial *self, const sk_rule_track *track)
+{
+    enum { WINDOWS = 5, PER_LENGTH = 4 };
+    bool is_firing = track->flags & SK_TRACK_FIRING;
+    new_level all = judge_thirds(self, track->seen, is_firing);
+    sk_sample end = {.time = track->seen};
+    for (int i = 1; i < WINDOWS && track->old.first.came_at && end.time > track->old.first.time; i++) {
+        uint64_t until = sk_minus(end.time, self->rule->window_ms / PER_LENGTH + 1);
+        if (!sk_series_last_until(&self->reader, sk_rule_later(until, track->old.first.time), &end)) break;
+        new_level one = judge_thirds(self, end.time, is_firing);
+        all.is_in_doubt |= one.is_in_doubt;
+        all.may_be_beyond |= one.may_be_beyond;
+    }
+    return all;
+}
+
+// Whether the clock is among old samples, of which `next` gets the next. A backlog that fills a gap is not, nor is a
+// clock that has only left a stray far ahead. A slow sensor's samples may be more than a window apart.
+static bool is_among_old(rule_trial *self, const sk_rule_track *track, sk_sample *next)
+{
+    uint64_t seen = track->seen;
+    if (!(track->flags & SK_TRACK_SET_BACK) || !sk_series_first_from(&self->reader, seen + 1, next)) return false;
+    uint64_t gap_ms = next->time - seen;
+    return gap_ms <= self->rule->window_ms || sk_series_count(self->how->series, sk_minus(seen, gap_ms), seen) <= 2;
+}
+
+// The windows that were open at the step close only when the clock is back there, and are mixed by then.
+static bool has_left_alarm_open(rule_trial *self, const sk_rule_track *track)
+{
+    enum { SAMPLES_MAX = 4096 };
+    uint64_t work = 0, end = self->how->series->newest.time + 1;
+    if (track->flags & SK_TRACK_FIRING) return false;
+    bool fires = sk_rule_judge(&self->view, end, SAMPLES_MAX, &(double){0}, &work) == SK_RULE_EVENT;
+    self->work += work / SK_SERIES_WORK_SAMPLES;
+    return fires;
+}
+
+// Whether old samples may have changed the rule's verdict. One reading says nothing of a total or a change, so there any
+// may have. A step of the site's own time concerns all rules at once, and only those in danger speak of it.
+static bool mix_matters(rule_trial *self, const sk_rule_track *track, bool is_in_doubt, bool is_in_danger)
+{
+    const sk_rule *rule = self->rule;
+    const sk_keyspace *keyspace = self->how->keyspace;
+    uint64_t newest = self->how->series->newest.time;
+    uint64_t step_ms = newest - (track->old.first.came_at ? sk_min(track->old.first.time, track->seen) : track->seen);
+    if (step_ms <= sk_rule_later(SMALL_STEP_MS, rule->window_ms / 10)) return false;
+    if (!sk_site_time_is_sure(keyspace) || sk_is_wrong_date(keyspace, newest))
+        return is_in_doubt && is_in_danger && !sk_rule_only_starts(rule);
+    if (sk_rule_measure(rule) != SK_MEASURE_LEVEL || has_left_alarm_open(self, track)) return true;
+    return is_in_doubt && (!takes_worst(rule) || (sk_rule_keeps_truth(rule, SK_LEVEL_6) && !sk_rule_protects(rule)));
+}
+
+// The warning comes once, and lasts until the old samples have left the rule's windows and its FOR, or a level has fired
+// beyond them. Late writes wake the input, and so does any while it warns.
+static clock_warning ask_of_step_back(rule_trial *self, bool is_inherited)
 {
     const sk_rule *rule = self->rule;
     sk_watched_input *input = self->input;
     clock_warning none = {.next_ms = SK_RULE_NEVER};
     sk_rule_track track;
-    sk_sample old;
-    bool goes_on = input->warns_of_step_back;
-    input->warns_of_step_back = false;
-    if (!can_be_diluted(rule) || !sk_rule_track_get(self->own, rule->id, input->key, &track)) return none;
-    if (!(track.flags & SK_TRACK_SET_BACK) && (!goes_on || (track.flags & SK_TRACK_FIRING))) return none;
+    sk_sample next, last;
+    uint64_t left = sk_minus(input->mixed_minutes, sk_minus(self->clock_ms / MINUTE_MS, input->clock_ms / MINUTE_MS));
+    input->mixed_minutes = 0;
+    if (!can_be_mixed(rule) || !sk_rule_track_get(self->own, rule->id, input->key, &track)) return none;
+    bool is_set_back = track.flags & SK_TRACK_SET_BACK, is_level = sk_rule_measure(rule) == SK_MEASURE_LEVEL;
+    if (!is_set_back && ((!left && !is_inherited) || (is_level && (track.flags & SK_TRACK_FIRING)))) return none;
+
     begin_trial(self);
-    if (!goes_on && (!sk_series_first_from(&self->reader, track.seen + 1, &old) ||
-                     old.time - track.seen > rule->window_ms || sk_rule_crosses(&self->view, false, old.value)))
-        return none;
-    input->warns_of_step_back = has_share_beyond(self, track.seen, goes_on ? 4 : 3);
-    if (!input->warns_of_step_back) return none;
-    return (clock_warning){"may miss an alarm, since a clock seems to have fallen back, and older samples share its "
-                           "windows. Check ",
-                           .next_ms = SK_RULE_NEVER, .blinds = true};
+    bool is_mixed = is_among_old(self, &track, &next);
+    new_level level = is_level ? judge_recent_thirds(self, &track) : (new_level){0};
+    uint64_t silent_ms = sk_minus(self->clock_ms, track.written_at);
+    bool is_last_beyond =
+        sk_rule_last_valid(&self->reader, rule, track.seen, &last) && sk_rule_crosses(&self->view, false, last.value);
+    // Samples beyond the limit are no evidence if they may as well be the old ones, or if calm has followed long ago.
+    bool are_old_beyond = is_mixed && sk_rule_crosses(&self->view, false, next.value);
+    bool is_in_danger = level.may_be_beyond && !takes_worst(rule) &&
+                        (is_last_beyond || (!are_old_beyond && silent_ms <= rule->window_ms));
+    // A silent sensor's clock passes the old samples too.
+    is_mixed &= is_in_danger || track.seen + silent_ms <= self->how->series->newest.time;
+    if (is_mixed ? left || is_inherited || mix_matters(self, &track, level.is_in_doubt, is_in_danger)
+                 : is_inherited && is_in_danger)
+        left = (rule->window_ms + sk_rule_every(rule) + rule->late_ms + rule->for_ms + rule->unknown_ms) / MINUTE_MS + 2;
+    if (!left) return none;
+    input->mixed_minutes = (uint16_t)sk_min(left, UINT16_MAX);
+    return (clock_warning){"may miss an alarm or raise a false one, since a clock seems to have fallen back, and older "
+                           "samples share its windows. Check ",
+                           .next_ms = self->wall_ms + MINUTE_MS, .blinds = is_in_danger};
 }
 
 // ---- Forecasts ----
@@ -455,7 +549,7 @@ static clock_warning ask_of_upload(rule_trial *self, const sk_hearing *hearing)
 // ---- The warning ----
 
 static clock_warning ask(const sk_hearing *hearing, uint64_t clock_ms, const sk_rule *rule, sk_watched_input *input,
-                         const sk_rule_input *how, bool is_needed)
+                         const sk_rule_input *how, bool is_needed, bool is_inherited)
 {
     rule_trial self; // most of it is large, and seldom needed
     self.wall_ms = hearing->now_ms;
@@ -466,8 +560,10 @@ static clock_warning ask(const sk_hearing *hearing, uint64_t clock_ms, const sk_
     self.input = input;
     self.how = how;
     clock_warning clock = is_needed ? ask_of_clock(&self) : (clock_warning){.next_ms = SK_RULE_NEVER};
-    clock_warning back = is_needed ? ask_of_step_back(&self) : clock;
-    if (back.complaint) clock = back;
+    clock_warning back = is_needed ? ask_of_step_back(&self, is_inherited) : clock;
+    if (!clock.complaint) clock.complaint = back.complaint;
+    clock.next_ms = sk_min(clock.next_ms, back.next_ms);
+    clock.blinds |= back.blinds;
     clock_warning upload = ask_of_upload(&self, hearing), forecast = ask_of_forecast(&self);
     clock_warning first = is_needed && forecast.complaint ? forecast : clock.complaint ? clock : upload;
     first.next_ms = sk_min(clock.next_ms, upload.next_ms);
@@ -499,9 +595,11 @@ uint64_t sk_look_at_passed_over(sk_look *look, const sk_rule *rule, sk_watched_i
                                 bool may_tell, sk_slice subject)
 {
     clock_warning warning = {.next_ms = SK_RULE_NEVER};
-    if (!input->wall_ms && can_be_diluted(rule)) // a new leader goes on with that warning
-        input->warns_of_step_back = sk_rule_has_told_unknown(look->hearing.own, rule, name_alarm(look, input));
-    if (may_tell && how->keyspace) warning = ask(&look->hearing, look->clock_ms, rule, input, how, subject.size);
+    // A new leader goes on with the warning of a step back.
+    bool is_inherited = !input->wall_ms && can_be_mixed(rule) &&
+                        sk_rule_has_told_unknown(look->hearing.own, rule, name_alarm(look, input));
+    if (may_tell && how->keyspace)
+        warning = ask(&look->hearing, look->clock_ms, rule, input, how, subject.size, is_inherited);
     else input->upload = (sk_input_upload){0};
     look->work += warning.work;
     bool warns = warning.complaint;

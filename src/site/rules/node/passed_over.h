@@ -2,7 +2,7 @@
 // judges as before. Such a sample is
 //
 //     the last one of a suspect series (state/stuck_clock.h), which may be the present value,
-//     one of many beyond the limit from a clock that has fallen back, if calm ones from before share their window,
+//     one from a clock that has fallen back, if older samples share its window and may change the result,
 //     part of an old upload (state/old_uploads.h), or
 //     part of a late run (state/late_runs.h), if the rule is a query that judges no backlog of this input.
 //
