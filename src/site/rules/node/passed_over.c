@@ -8,6 +8,7 @@
 #include "promql/request.h"
 #include "promql/syntax.h"
 #include "redis/keyspace/site_time.h"
+#include "site/rules/state/outranked.h"
 #include "site/rules/state/progress.h"
 #include "site/rules/state/readings.h"
 #include "site/rules/state/stale.h"
@@ -16,7 +17,7 @@
 #include "site/rules/state/truth.h"
 
 enum { MINUTE_MS = 60 * 1000, WARNS_MS = 24 * 60 * MINUTE_MS };
-enum { BLIND_LOOK_MS = 5000 }; // neither the alarm nor the deletion of an old sample wakes an input
+enum { BLIND_LOOK_MS = 5000 };      // neither the alarm nor the deletion of an old sample wakes an input
 enum { SMALL_STEP_MS = 30 * 1000 }; // time servers set clocks back by so much, which is worth no alarm
 #define FORECAST_MAX_MS ((uint64_t)31 * 24 * 60 * MINUTE_MS)
 // In samples. Without a window, a week of readings every five seconds fits.
@@ -273,7 +274,7 @@ static new_level judge_thirds(rule_trial *self, uint64_t time, bool is_firing)
     size_t seen = 0, count = 0;
     sk_sample sample = {.time = time + 1};
     while (seen < SAMPLES_MAX && sample.time && sk_series_last_until(&self->reader, sample.time - 1, &sample) &&
-           time - sample.time < self->rule->window_ms) {
+           time - sample.time < self->plain->window_ms) {
         seen++;
         if (sk_rule_is_valid(self->rule, sample.value)) values[count++] = sample.value;
     }
@@ -285,7 +286,7 @@ static new_level judge_thirds(rule_trial *self, uint64_t time, bool is_firing)
         sk_aggregate_add(&lower, &(sk_sample){lower.count, values[left - 1]}, 1);
         sk_aggregate_add(&upper, &(sk_sample){upper.count, values[count - left]}, 1);
     }
-    enum sk_aggregator how = self->rule->aggregator == SK_AGGREGATE_TWA ? SK_AGGREGATE_AVG : self->rule->aggregator;
+    enum sk_aggregator how = self->plain->aggregator == SK_AGGREGATE_TWA ? SK_AGGREGATE_AVG : self->plain->aggregator;
     double low = sk_aggregate_value(&lower, how), high = sk_aggregate_value(&upper, how);
     return (new_level){sk_rule_crosses(view, is_firing, low) != sk_rule_crosses(view, is_firing, high),
                        sk_rule_crosses(view, false, low) || sk_rule_crosses(view, false, high)};
@@ -299,7 +300,7 @@ static new_level judge_recent_thirds(rule_trial *self, const sk_rule_track *trac
     new_level all = judge_thirds(self, track->seen, is_firing);
     sk_sample end = {.time = track->seen};
     for (int i = 1; i < WINDOWS && track->old.first.came_at && end.time > track->old.first.time; i++) {
-        uint64_t until = sk_minus(end.time, self->rule->window_ms / PER_LENGTH + 1);
+        uint64_t until = sk_minus(end.time, self->plain->window_ms / PER_LENGTH + 1);
         if (!sk_series_last_until(&self->reader, sk_rule_later(until, track->old.first.time), &end)) break;
         new_level one = judge_thirds(self, end.time, is_firing);
         all.is_in_doubt |= one.is_in_doubt;
@@ -315,51 +316,80 @@ static bool is_among_old(rule_trial *self, const sk_rule_track *track, sk_sample
     uint64_t seen = track->seen;
     if (!(track->flags & SK_TRACK_SET_BACK) || !sk_series_first_from(&self->reader, seen + 1, next)) return false;
     uint64_t gap_ms = next->time - seen;
-    return gap_ms <= self->rule->window_ms || sk_series_count(self->how->series, sk_minus(seen, gap_ms), seen) <= 2;
+    if (gap_ms <= self->plain->window_ms) return true;
+    return track->old.first.time + gap_ms <= seen && sk_series_count(self->how->series, seen - gap_ms, seen) <= 2;
 }
 
-// The windows that were open at the step close only when the clock is back there, and are mixed by then.
-static bool has_left_alarm_open(rule_trial *self, const sk_rule_track *track)
+// The windows that were open at the step close only when the clock is back there, and are mixed by then. That of the
+// first reading after the step may never be judged, since the rule follows the clock from the second.
+static bool has_skipped_alarm(rule_trial *self, const sk_rule_track *track)
 {
     enum { SAMPLES_MAX = 4096 };
-    uint64_t work = 0, end = self->how->series->newest.time + 1;
+    uint64_t work = 0, newest = self->how->series->newest.time;
+    const uint64_t times[] = {newest, sk_minus(newest, self->rule->late_ms), track->old.first.time};
+    bool fires = false;
     if (track->flags & SK_TRACK_FIRING) return false;
-    bool fires = sk_rule_judge(&self->view, end, SAMPLES_MAX, &(double){0}, &work) == SK_RULE_EVENT;
+    for (size_t i = 0; !fires && i < sizeof times / sizeof *times; i++)
+        fires = times[i] && sk_rule_judge(&self->view, times[i] + 1, SAMPLES_MAX, &(double){0}, &work) == SK_RULE_EVENT;
     self->work += work / SK_SERIES_WORK_SAMPLES;
     return fires;
 }
 
 // Whether old samples may have changed the rule's verdict. One reading says nothing of a total or a change, so there any
 // may have. A step of the site's own time concerns all rules at once, and only those in danger speak of it.
+// A query also speaks only then, since the samples ahead may be a schedule.
 static bool mix_matters(rule_trial *self, const sk_rule_track *track, bool is_in_doubt, bool is_in_danger)
 {
     const sk_rule *rule = self->rule;
     const sk_keyspace *keyspace = self->how->keyspace;
     uint64_t newest = self->how->series->newest.time;
     uint64_t step_ms = newest - (track->old.first.came_at ? sk_min(track->old.first.time, track->seen) : track->seen);
-    if (step_ms <= sk_rule_later(SMALL_STEP_MS, rule->window_ms / 10)) return false;
-    if (!sk_site_time_is_sure(keyspace) || sk_is_wrong_date(keyspace, newest))
+    if (step_ms <= sk_rule_later(SMALL_STEP_MS, self->plain->window_ms / 10)) return false;
+    // A single sample ahead is a stray, and shows no clock.
+    if (!sk_rule_is_of_series(rule) && sk_series_count(self->how->series, track->seen + 1, newest) < 2) return false;
+    if (!sk_rule_is_of_series(rule) || !sk_site_time_is_sure(keyspace) || sk_is_wrong_date(keyspace, newest))
         return is_in_doubt && is_in_danger && !sk_rule_only_starts(rule);
-    if (sk_rule_measure(rule) != SK_MEASURE_LEVEL || has_left_alarm_open(self, track)) return true;
+    if (sk_rule_measure(rule) != SK_MEASURE_LEVEL || has_skipped_alarm(self, track)) return true;
     return is_in_doubt && (!takes_worst(rule) || (sk_rule_keeps_truth(rule, SK_LEVEL_6) && !sk_rule_protects(rule)));
+}
+
+// A query has no track, and cannot tell a clock that has fallen behind from a backlog. But one that was ahead, and is back
+// at the present, has left outranked samples.
+static bool find_track(const rule_trial *self, bool warns, sk_rule_track *out)
+{
+    const sk_rule *rule = self->rule;
+    if (sk_rule_is_of_series(rule))
+        return can_be_mixed(rule) && sk_rule_track_get(self->own, rule->id, self->input->key, out);
+    uint64_t seen = self->how->series->newest.time;
+    if (seen <= self->wall_ms && !warns) return false;
+    sk_outranked outranked = sk_outranked_of(self->how->keyspace, self->input->key);
+    bool is_set_back = sk_is_outranked(&outranked, seen);
+    if (is_set_back) seen = outranked.present;
+    *out = (sk_rule_track){.flags = is_set_back ? SK_TRACK_SET_BACK : 0,
+                           .seen = seen,
+                           .written_at = sk_minus(self->clock_ms, sk_minus(self->wall_ms, seen))};
+    return true;
 }
 
 // The warning comes once, and lasts until the old samples have left the rule's windows and its FOR, or a level has fired
 // beyond them. Late writes wake the input, and so does any while it warns.
 static clock_warning ask_of_step_back(rule_trial *self, bool is_inherited)
 {
-    const sk_rule *rule = self->rule;
     sk_watched_input *input = self->input;
     clock_warning none = {.next_ms = SK_RULE_NEVER};
     sk_rule_track track;
     sk_sample next, last;
     uint64_t left = sk_minus(input->mixed_minutes, sk_minus(self->clock_ms / MINUTE_MS, input->clock_ms / MINUTE_MS));
     input->mixed_minutes = 0;
-    if (!can_be_mixed(rule) || !sk_rule_track_get(self->own, rule->id, input->key, &track)) return none;
-    bool is_set_back = track.flags & SK_TRACK_SET_BACK, is_level = sk_rule_measure(rule) == SK_MEASURE_LEVEL;
-    if (!is_set_back && ((!left && !is_inherited) || (is_level && (track.flags & SK_TRACK_FIRING)))) return none;
-
+    if (!find_track(self, left, &track)) return none;
+    bool is_set_back = track.flags & SK_TRACK_SET_BACK;
+    if (!is_set_back && !left && !is_inherited) return none;
     begin_trial(self);
+    const sk_rule *rule = self->plain;
+    if (!rule || !rule->window_ms) return none;
+    bool is_level = sk_rule_measure(rule) == SK_MEASURE_LEVEL;
+    if (!is_set_back && is_level && (track.flags & SK_TRACK_FIRING)) return none;
+
     bool is_mixed = is_among_old(self, &track, &next);
     new_level level = is_level ? judge_recent_thirds(self, &track) : (new_level){0};
     uint64_t silent_ms = sk_minus(self->clock_ms, track.written_at);
@@ -371,9 +401,10 @@ static clock_warning ask_of_step_back(rule_trial *self, bool is_inherited)
                         (is_last_beyond || (!are_old_beyond && silent_ms <= rule->window_ms));
     // A silent sensor's clock passes the old samples too.
     is_mixed &= is_in_danger || track.seen + silent_ms <= self->how->series->newest.time;
+    uint64_t lasts_ms = rule->window_ms + rule->every_ms + rule->late_ms + rule->for_ms + self->rule->unknown_ms;
     if (is_mixed ? left || is_inherited || mix_matters(self, &track, level.is_in_doubt, is_in_danger)
                  : is_inherited && is_in_danger)
-        left = (rule->window_ms + sk_rule_every(rule) + rule->late_ms + rule->for_ms + rule->unknown_ms) / MINUTE_MS + 2;
+        left = lasts_ms / MINUTE_MS + 2;
     if (!left) return none;
     input->mixed_minutes = (uint16_t)sk_min(left, UINT16_MAX);
     return (clock_warning){"may miss an alarm or raise a false one, since a clock seems to have fallen back, and older "
