@@ -109,7 +109,10 @@ seldom_sources = ['src/node/engine/mend.c', 'src/node/engine/offer.c', 'src/node
                   'src/site/broker/node/link_reports.c', 'src/node/space/controls.c', 'src/node/router/databases.c',
                   'src/protocol/raft/members.c', 'src/protocol/raft/recover.c', 'src/protocol/raft/seats.c', 'src/promql/notes.c',
                   'src/base/time_zone.c', 'src/site/broker/state/commands.c', 'src/site/broker/state/sources.c',
-                  'src/site/series/state/ending.c', 'src/site/series/state/policy.c', 'src/node/engine/relog.c']
+                  'src/site/series/state/ending.c', 'src/site/series/state/policy.c', 'src/node/engine/relog.c',
+                  'src/protocol/raft/seating.c', 'src/site/series/state/describe.c', 'src/data/tree_check.c', 'src/base/json_patch.c',
+                  'src/promql/lexer.c', 'src/site/broker/node/subscribe.c', 'src/site/broker/node/connect.c',
+                  'src/site/broker/node/refusal.c']
 # An idle node asks these whether work is due. They are linked first, or each would keep the 64 KiB around it in memory.
 polled_sources = ['src/site/broker/state/readers.c', 'src/site/broker/state/table.c', 'src/site/broker/state/waiting.c',
                   'src/site/registry/state/rollout.c', 'src/site/registry/state/table.c', 'src/site/rules/state/definition.c',
