@@ -1,6 +1,7 @@
 #include "site/rules/state/samples_ahead.h"
 
 #include "base/numbers.h"
+#include "site/rules/state/device_clock.h"
 #include "site/series/format/description.h"
 
 enum { AHEAD_MS = SK_WINDOW_AHEAD_MS, NEAR_MS = SK_RULE_NEAR_MS };

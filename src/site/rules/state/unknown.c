@@ -8,6 +8,7 @@
 #include "site/registry/state/gateway.h"
 #include "site/registry/state/unheard.h"
 #include "site/rules/state/alarm.h"
+#include "site/rules/state/device_clock.h"
 #include "site/rules/state/readings.h"
 #include "site/rules/state/samples_ahead.h"
 #include "site/series/format/origin.h"
@@ -23,7 +24,6 @@ enum { BRIEF_RUNS_MS = 30 * 60 * 1000 }; // six times what a device gets to conn
 enum { AHEAD_MS = SK_WINDOW_AHEAD_MS, NEAR_MS = SK_RULE_NEAR_MS };
 enum { DAY_MS = 24 * 60 * 60 * 1000 };
 enum { TIMER_MIN_MS = 5000 }; // faster readings may be a burst
-#define FOR_EVER SK_FOR_EVER
 
 // ---- Routes ----
 
@@ -167,7 +167,7 @@ static bool find_valid(sk_series_reader *reader, const sk_rule *rule, uint64_t u
 static uint64_t pace_of(const sk_hearing *hearing, const sk_rule *rule, const sk_series *series, uint64_t time,
                         uint64_t least_ms)
 {
-    return sk_min(sk_rule_pace_ms(site_of(hearing), rule, series, time, sk_rule_later(least_ms, 1)), FOR_EVER);
+    return sk_min(sk_rule_pace_ms(site_of(hearing), rule, series, time, sk_rule_later(least_ms, 1)), SK_FOR_EVER);
 }
 
 // Whether nine of ten intervals are about that long, and an unchanged value has been sent too.
@@ -192,8 +192,8 @@ static bool reports_by_timer(const sk_series *series, uint64_t time, uint64_t in
 // Shortens the pace of a sensor with a timer to five intervals. Any other's pauses may be rests.
 static uint64_t without_pauses(const sk_series *series, uint64_t time, uint64_t pace_ms, uint64_t least_ms)
 {
-    if (pace_ms <= least_ms || pace_ms >= FOR_EVER) return pace_ms;
-    uint64_t five_intervals_ms = 2 * sk_min(sk_series_usual_pace_ms(series, time), FOR_EVER);
+    if (pace_ms <= least_ms || pace_ms >= SK_FOR_EVER) return pace_ms;
+    uint64_t five_intervals_ms = 2 * sk_min(sk_series_usual_pace_ms(series, time), SK_FOR_EVER);
     if (pace_ms <= five_intervals_ms || !reports_by_timer(series, time, five_intervals_ms / 5)) return pace_ms;
     return sk_rule_later(five_intervals_ms, least_ms);
 }
@@ -215,7 +215,7 @@ static uint64_t usual_rest_ms(const sk_series *series, uint64_t time)
     uint64_t longest_ms = 0, second_ms = 0, end = time;
     sk_sample before;
     for (size_t i = 0; i < SK_PACE_INTERVALS && end && sk_series_last_until(&reader, end - 1, &before); i++) {
-        uint64_t ms = sk_min(end - before.time, FOR_EVER), early_ms = ms / 4;
+        uint64_t ms = sk_min(end - before.time, SK_FOR_EVER), early_ms = ms / 4;
         end = before.time;
         if ((time - before.time + early_ms) % DAY_MS >= early_ms + ms) continue;
         second_ms = sk_rule_later(second_ms, sk_min(ms, longest_ms));
@@ -254,7 +254,7 @@ static bool goes_on_as_forecast(const sk_hearing *hearing, const sk_series *seri
     if (!hold_ms || !sk_series_last_until(reader, now_ms, &before) || !sk_series_first_from(reader, now_ms + 1, &after))
         return false;
     if (before.time > sk_outage_latest(site_of(hearing)).now_ms + AHEAD_MS) return true;
-    return after.time - before.time <= (hold_ms < FOR_EVER ? hold_ms : 2 * (series->newest.time - after.time));
+    return after.time - before.time <= (hold_ms < SK_FOR_EVER ? hold_ms : 2 * (series->newest.time - after.time));
 }
 
 // A reading that was under way during the step may land after a newer one, which then outranks nothing.
@@ -352,7 +352,7 @@ static bool has_lost_pace(const sk_rule_input *input)
 {
     double value = input->series->newest.value;
     bool has_window = input->reach_ms && input->reach_ms < SK_TIME_MAX && !input->holds_values;
-    return input->memory->pace_ms == FOR_EVER && has_window && value != 0 && value != 1 && input->keyspace &&
+    return input->memory->pace_ms == SK_FOR_EVER && has_window && value != 0 && value != 1 && input->keyspace &&
            sk_last_deleted_of(input->keyspace, input->key).at_ms;
 }
 
@@ -368,14 +368,14 @@ static uint64_t hold_of(const sk_hearing *hearing, const sk_rule *rule, const sk
     // Earlier pauses excuse a silence, but no run of invalid readings.
     uint64_t last_ms = facts->heard_ms + sk_minus(facts->newest_time, facts->valid_time);
     if (facts->invalid_ms && last_ms >= facts->invalid_ms + input->lookback_ms)
-        input->memory->pace_ms = sk_min(sk_series_usual_pace_ms(input->series, facts->valid_time), FOR_EVER);
+        input->memory->pace_ms = sk_min(sk_series_usual_pace_ms(input->series, facts->valid_time), SK_FOR_EVER);
     else if (!input->memory->pace_ms || facts->invalid_ms)
         input->memory->pace_ms = pace_of_input(hearing, rule, input->series, facts->valid_time, least_ms);
     if (has_lost_pace(input)) return sk_rule_later(input->reach_ms, least_ms);
     // For so long IGNORE may drop every reading.
     const sk_series_settings *settings = &input->series->settings;
     uint64_t ignored_ms = settings->duplicates == SK_DUPLICATES_LAST ? settings->ignore_ms : 0;
-    return sk_min(sk_rule_later(input->memory->pace_ms, least_ms) + sk_min(ignored_ms, FOR_EVER), FOR_EVER);
+    return sk_min(sk_rule_later(input->memory->pace_ms, least_ms) + sk_min(ignored_ms, SK_FOR_EVER), SK_FOR_EVER);
 }
 
 static sk_value_setup setup_of(const sk_hearing *hearing, const sk_rule *rule, const sk_rule_input *input)
@@ -432,8 +432,8 @@ static uint64_t find_end(const sk_hearing *hearing, const sk_rule_input *input, 
 {
     sk_series_memory *memory = input->memory;
     uint64_t end_ms = facts->heard_ms + hold_ms;
-    if (hold_ms == FOR_EVER) {
-        end_ms = value->state > SK_VALUE_NONE ? value->since_ms : FOR_EVER;
+    if (hold_ms == SK_FOR_EVER) {
+        end_ms = value->state > SK_VALUE_NONE ? value->since_ms : SK_FOR_EVER;
         if (facts->invalid_ms) end_ms = sk_min(end_ms, facts->invalid_ms);
     }
     verdict->reason = facts->invalid_ms ? SK_IS_INVALID : SK_IS_SILENT;
@@ -515,7 +515,7 @@ sk_input_verdict sk_rule_judge_input(const sk_hearing *hearing, const sk_rule *r
     uint64_t hold_ms = hold_of(hearing, rule, input, &facts), now_ms = hearing->now_ms;
     uint64_t delay_ms = rule->idle_ms ? 0 : rule->unknown_ms;
     uint64_t turn_ms = pass_over_early(hearing, rule, input, hold_ms + delay_ms, &facts);
-    sk_input_verdict verdict = {.holds_on = hold_ms == FOR_EVER, .since_ms = sk_rule_later(facts.heard_ms, 1)};
+    sk_input_verdict verdict = {.holds_on = hold_ms == SK_FOR_EVER, .since_ms = sk_rule_later(facts.heard_ms, 1)};
     sk_series_value value = present_value(hearing, rule, input, &facts, route);
     uint64_t end_ms = find_end(hearing, input, &facts, &value, hold_ms, &verdict);
     // What has arrived and is no use is no fault of the route.
@@ -545,13 +545,13 @@ sk_input_verdict sk_rule_judge_input(const sk_hearing *hearing, const sk_rule *r
                         : blames_route && route->broken.size ? SK_BEHIND
                                                              : SK_UNKNOWN;
     verdict.ended_ms = sk_min(end_ms, now_ms);
-    verdict.next_ms = now_ms < due_ms && due_ms < FOR_EVER ? sk_min(due_ms, turn_ms) : turn_ms;
+    verdict.next_ms = now_ms < due_ms && due_ms < SK_FOR_EVER ? sk_min(due_ms, turn_ms) : turn_ms;
     if (verdict.holds_on) verdict.next_ms = sk_min(verdict.next_ms, value.until_ms);
     verdict.is_bygone = verdict.knowledge != SK_KNOWN && facts.heard_ms < route->enabled_ms;
     verdict.reading = (sk_sample){value.time, value.value};
     // For as long as the rule excuses a silence, as after a burst or with IGNORE, its query must not lose the value.
     verdict.holds = verdict.knowledge == SK_KNOWN && (sk_series_value_holds(&value) || value.state == SK_VALUE_SILENT);
-    verdict.until_ms = sk_min(value.until_ms, now_ms < end_ms && end_ms < FOR_EVER ? end_ms : SK_RULE_NEVER);
+    verdict.until_ms = sk_min(value.until_ms, now_ms < end_ms && end_ms < SK_FOR_EVER ? end_ms : SK_RULE_NEVER);
     return verdict;
 }
 
@@ -613,7 +613,7 @@ static uint64_t end_of_patience(const sk_hearing *hearing, const sk_reading_rout
 uint64_t sk_device_away_at(const sk_hearing *hearing, const sk_rule *rule, const sk_reading_route *route,
                            uint64_t *work)
 {
-    uint64_t heard_ms = route->presence.since_ms, pace_ms = FOR_EVER;
+    uint64_t heard_ms = route->presence.since_ms, pace_ms = SK_FOR_EVER;
     uint64_t patience_ms = rule->idle_ms ? rule->idle_ms : SK_AWAY_MS;
     uint64_t earliest_ms = end_of_patience(hearing, route, heard_ms, patience_ms);
     if (earliest_ms > hearing->now_ms) return earliest_ms;
@@ -631,7 +631,7 @@ uint64_t sk_device_away_at(const sk_hearing *hearing, const sk_rule *rule, const
         *work += PACE_WORK;
     }
     return end_of_patience(hearing, route, heard_ms,
-                           pace_ms == FOR_EVER ? patience_ms : sk_rule_later(pace_ms, patience_ms));
+                           pace_ms == SK_FOR_EVER ? patience_ms : sk_rule_later(pace_ms, patience_ms));
 }
 
 static bool is_locked_out(const sk_hearing *hearing, sk_slice id)
