@@ -309,17 +309,6 @@ static new_level judge_recent_thirds(rule_trial *self, const sk_rule_track *trac
     return all;
 }
 
-// Whether the clock is among old samples, of which `next` gets the next. A backlog that fills a gap is not, nor is a
-// clock that has only left a stray far ahead. A slow sensor's samples may be more than a window apart.
-static bool is_among_old(rule_trial *self, const sk_rule_track *track, sk_sample *next)
-{
-    uint64_t seen = track->seen;
-    if (!(track->flags & SK_TRACK_SET_BACK) || !sk_series_first_from(&self->reader, seen + 1, next)) return false;
-    uint64_t gap_ms = next->time - seen;
-    if (gap_ms <= self->plain->window_ms) return true;
-    return track->old.first.time + gap_ms <= seen && sk_series_count(self->how->series, seen - gap_ms, seen) <= 2;
-}
-
 // The windows that were open at the step close only when the clock is back there, and are mixed by then. That of the
 // first reading after the step may never be judged, since the rule follows the clock from the second.
 static bool has_skipped_alarm(rule_trial *self, const sk_rule_track *track)
@@ -390,7 +379,11 @@ static clock_warning ask_of_step_back(rule_trial *self, bool is_inherited)
     bool is_level = sk_rule_measure(rule) == SK_MEASURE_LEVEL;
     if (!is_set_back && is_level && (track.flags & SK_TRACK_FIRING)) return none;
 
-    bool is_mixed = is_among_old(self, &track, &next);
+    bool is_mixed = sk_rule_is_among_old(rule, &track, &self->reader, &next);
+    // The inherited warning may be of another kind, such as that of an upload, so it must begin no blindness.
+    bool was_blind =
+        is_inherited && sk_rule_row_exists(self->own, SK_RULE_ROW(UNSEEN, .id = rule->id, .name = input->key));
+    if (!is_mixed && !left && !was_blind) return none;
     new_level level = is_level ? judge_recent_thirds(self, &track) : (new_level){0};
     uint64_t silent_ms = sk_minus(self->clock_ms, track.written_at);
     bool is_last_beyond =
@@ -403,7 +396,7 @@ static clock_warning ask_of_step_back(rule_trial *self, bool is_inherited)
     is_mixed &= is_in_danger || track.seen + silent_ms <= self->how->series->newest.time;
     uint64_t lasts_ms = rule->window_ms + rule->every_ms + rule->late_ms + rule->for_ms + self->rule->unknown_ms;
     if (is_mixed ? left || is_inherited || mix_matters(self, &track, level.is_in_doubt, is_in_danger)
-                 : is_inherited && is_in_danger)
+                 : was_blind && is_in_danger)
         left = lasts_ms / MINUTE_MS + 2;
     if (!left) return none;
     input->mixed_minutes = (uint16_t)sk_min(left, UINT16_MAX);

@@ -156,6 +156,16 @@ uint64_t sk_rule_pending(const sk_rule_view *view, uint64_t next)
     return end > next ? end : next;
 }
 
+bool sk_rule_is_among_old(const sk_rule *rule, const sk_rule_track *track, sk_series_reader *reader, sk_sample *next)
+{
+    uint64_t seen = track->seen;
+    if (!(track->flags & SK_TRACK_SET_BACK) || !sk_series_first_from(reader, seen + 1, next)) return false;
+    uint64_t gap_ms = next->time - seen;
+    if (gap_ms <= rule->window_ms) return true;
+    // A slow sensor's samples may be more than a window apart.
+    return track->old.first.time + gap_ms <= seen && sk_series_count(reader->series, seen - gap_ms, seen) <= 2;
+}
+
 // Whether the first event of the open windows from `end` on is proven (last_window.h). With LATE, quiet ones may come
 // before it.
 static enum sk_rule_verdict judge_open(const sk_rule_view *view, uint64_t end, uint64_t work_max, uint64_t *work)
@@ -367,6 +377,17 @@ static bool rests_on_deletion(const sk_rule_view *view)
            !bears_out(view, sk_rule_reading(view->reader->series, deleted.reading).value);
 }
 
+// The rule's state may be owed to samples from before a step back, and the last reading says otherwise. No reading can
+// bear out a total or a change, so these do not wait, or a healthy heater would stay off for as long as the step.
+static bool rests_on_old_samples(const sk_rule_view *view)
+{
+    const sk_rule *rule = view->rule;
+    sk_sample next, last;
+    return rule->window_ms && rule->threshold && sk_rule_measure(rule) == SK_MEASURE_LEVEL &&
+           sk_rule_is_among_old(rule, view->track, view->reader, &next) &&
+           sk_rule_last_valid(view->reader, rule, view->track->seen, &last) && !bears_out(view, last.value);
+}
+
 // Whether the word for the rule's state waits (starts.h). A verdict's age goes by the series' own readings, since its
 // clock may be slow.
 static bool is_held_back(const sk_rule_view *view)
@@ -389,6 +410,7 @@ static bool is_held_back(const sk_rule_view *view)
     }
     uint64_t lapsed_ms = has(view, SK_TRACK_LAPSED) ? sk_rule_holds_since(keyspace, rule->id, view->key) : 0;
     if (lapsed_ms && sk_start_waits(keyspace, rule, holds, sk_minus(track->seen, lapsed_ms))) return true;
+    if (rests_on_old_samples(view) && sk_start_waits(keyspace, rule, holds, 0)) return true;
     return rests_on_deletion(view) && sk_start_waits(keyspace, rule, holds, sk_minus(sk_rule_series_now(view), newest));
 }
 
