@@ -140,13 +140,19 @@ void sk_eval_edit(sk_eval_run *run, sk_metadata_edit edit)
     run->keyspace->machine.work += 1 + run->scratch.size / SK_WORK_BYTES;
 }
 
+static void set_counter(sk_eval_run *run, const char *name, uint64_t number)
+{
+    sk_eval_edit(run, (sk_metadata_edit){.table = SK_TABLE_COUNTERS, .key = sk_slice_text(name), .number = number});
+}
+
 void sk_eval_charge(sk_eval_run *run, sk_ceiling_account account, uint64_t before)
 {
-    uint64_t old = sk_metadata_counter(&run->keyspace->metadata, account.row).meta;
-    uint64_t added = sk_minus(old + sk_ceiling_bytes(run->keyspace), before);
-    if (added == old || run->cancelled) return;
-    sk_eval_edit(run,
-                 (sk_metadata_edit){.table = SK_TABLE_COUNTERS, .key = sk_slice_text(account.row), .number = added});
+    const sk_metadata *metadata = &run->keyspace->metadata;
+    uint64_t peak = sk_metadata_counter(metadata, SK_CEILING_PEAK).meta, bytes = sk_ceiling_bytes(run->keyspace);
+    if (peak < before) peak = before;
+    if (bytes <= peak || run->cancelled) return;
+    set_counter(run, SK_CEILING_PEAK, bytes);
+    set_counter(run, account.row, sk_metadata_counter(metadata, account.row).meta + bytes - peak);
 }
 
 // ---- What a script calls ----

@@ -44,7 +44,7 @@ void sk_eval_check_limits(sk_eval_run *run, size_t reply_size);
 // A data command, encoded. Appends one reply, unless the run is cancelled.
 void sk_eval_command(sk_eval_run *run, const sk_command *row, sk_slice command, sk_reply *reply);
 void sk_eval_edit(sk_eval_run *run, sk_metadata_edit edit);
-// Charges or credits the change of sk_ceiling_bytes since it was `before`.
+// Charges for what sk_ceiling_bytes has risen above both `before` and the peak.
 void sk_eval_charge(sk_eval_run *run, sk_ceiling_account account, uint64_t before);
 sk_script_world sk_eval_world(sk_eval_run *run);
 void sk_eval_count_steps(sk_eval_run *run, uint64_t steps); // of Lua

@@ -7,6 +7,7 @@ import itertools
 import os
 import re
 import resource
+import signal
 import subprocess
 import time
 
@@ -196,6 +197,9 @@ def only_the_leaking_administrator_is_stopped():
         leaky.call("SET", "p:large", "x" * 4 * MB)
         check(is_stopped(leaky), "a leak goes on")
         check(has_no_error(owner.pipeline([page("p:steady")] * 200)), "an administrator pays for a program's leak")
+        for _ in range(6):
+            owner.call("SET", "p:job", VALUE * 150)
+            leaky.call("DEL", "p:job")
         check(is_stopped(owner), "an administrator's leak goes on")
         with site.user("scripter", "~*", "&*", "+@all") as scripter:
             check(is_stopped(scripter, lambda key: ("EVAL", "redis.call('SET', KEYS[1], ARGV[1])", 1, key, VALUE)), "its script's")
@@ -215,6 +219,7 @@ def only_the_leaking_administrator_is_stopped():
 def only_the_leaking_function_is_stopped():
     library = """#!lua name=site
         redis.register_function('hoard', function() redis.call('SET', 'kept' .. redis.call('INCR', 'n'), ('x'):rep(50000)) end)
+        redis.register_function('post', function() redis.call('RPUSH', 'p:outbox', ('x'):rep(150000)) end)
         redis.register_function('note', function() redis.call('RPUSH', 'notes', 'opened') end)"""
     with Site(1, MEMORY) as site, site.program() as leaky:
         site.pipeline(1, [("FUNCTION", "LOAD", library), ("RULE", "CREATE", "hoard", "STREAM", "doors", "CALL", "hoard"),
@@ -226,6 +231,10 @@ def only_the_leaking_function_is_stopped():
         wait_for("the owner is told", lambda: "The rule hoard fails" in site.status())
         site.call(1, "XADD", "doors", "*", "open", 1)
         wait_for("another function goes on", lambda: site.call(1, "LLEN", "notes") == 301)
+        site.call(1, "RULE", "CREATE", "post", "STREAM", "letters", "CALL", "post")
+        for _ in range(6):
+            site.call(1, "XADD", "letters", "*", "to", 1)
+            wait_for("a function whose queue is drained goes on", lambda: leaky.call("LPOP", "p:outbox"))
         site.alarm_works()
 
 
@@ -246,6 +255,7 @@ def short_commands_make_large_values():
             check(refusal.startswith("EXECABORT") and SHORT in refusal, refusal)
         bits = [("SETBIT", "p:bits", 8 * MB, 1)] * 31
         check(has_no_error(leaky.pipeline([("MULTI",), *bits, ("EXEC",)])), "a transaction that makes little is refused")
+        changes_in_place_share_commits(site)
 
         site.leave(1, 150 * MB)
         pool = [site.program() for _ in range(4)]
@@ -257,6 +267,22 @@ def short_commands_make_large_values():
                     client.read()
         check(is_stopped(leaky), "a leak goes on")
         site.alarm_works()
+
+
+def changes_in_place_share_commits(site):
+    """They copy or search a large value, but make nothing. Readings would wait behind them."""
+    site.pipeline(1, [("SETBIT", "p:bits", 8 * MB, 1), ("RPUSH", "p:pages", *[VALUE] * 1000)])
+    with contextlib.ExitStack() as stack:
+        pool = [stack.enter_context(site.program()) for _ in range(30)]
+        for command in (("SETBIT", "p:bits", 8 * MB, 0), ("LREM", "p:pages", 1, "absent")):
+            before = site.syncs()
+            site.processes[1].send_signal(signal.SIGSTOP)  # so that they arrive together
+            for client in pool:
+                client.send(client.encode(*command))
+            site.processes[1].send_signal(signal.SIGCONT)
+            check(has_no_error([client.read() for client in pool]), command)
+            syncs = site.syncs() - before
+            check(syncs < 10, f"{syncs} syncs for {command}")
 
 
 def a_majority_counts():

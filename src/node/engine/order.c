@@ -61,7 +61,8 @@ static uint64_t weight_of(const sk_space *space, const sk_envelope *envelope)
     if (!sk_engine_of(space)->all->growth_max || !envelope->command.size || (envelope->flags & SK_ENVELOPE_CONTROL))
         return 0;
     bool is_light = envelope->row && !(envelope->row->flags & SK_COMMAND_RMW) && !sk_is_transaction(envelope->command);
-    return is_light ? 0 : sk_brake_weight(space, envelope->command);
+    const sk_keyspace *keyspace = is_light ? NULL : sk_keyspace_of(space->machine);
+    return keyspace ? sk_ceiling_growth(keyspace, envelope->command) : 0;
 }
 
 // Memory is judged by what has been applied, so that must not be far behind. The log may even hold a ceiling.

@@ -1,6 +1,5 @@
 #include "node/pending/brake.h"
 
-#include "base/numbers.h"
 #include "redis/part.h"
 #include "redis/request.h"
 #include "redis/table.h"
@@ -47,35 +46,25 @@ void sk_brake_renew_patience(sk_brake *brake, const sk_env *env)
 }
 
 // The commands of a part, such as readings, never count.
-static uint64_t weight_of(const sk_space *space, sk_slice command)
+static bool is_costly_command(const sk_space *space, sk_slice command)
 {
     sk_request_read read;
     sk_request_read_begin(&read, command);
     const sk_command *row = read.request.command;
-    uint64_t weight =
-        row && !sk_command_part(row) ? space->kind->weight(space->machine, row, read.request.argc, read.argv, 0) : 0;
+    bool is_costly = row && !sk_command_part(row) &&
+                     space->kind->weight(space->machine, row, read.request.argc, read.argv, 0) >= COSTLY_MIN;
     sk_request_read_end(&read);
-    return sk_min(weight, UINT32_MAX); // an offset may be any number, and sums must not wrap
-}
-
-uint64_t sk_brake_weight(const sk_space *space, sk_slice command)
-{
-    sk_transaction transaction;
-    uint64_t weight = 0;
-    if (!space->kind->weight) return 0;
-    if (sk_transaction_read(command, &transaction) < 0) return weight_of(space, command);
-    while (sk_transaction_next(&transaction, &command)) weight += weight_of(space, command);
-    return weight;
+    return is_costly;
 }
 
 bool sk_brake_is_costly(const sk_space *space, sk_slice command)
 {
     if (!space->kind->weight) return false;
-    if (!sk_is_transaction(command)) return weight_of(space, command) >= COSTLY_MIN;
+    if (!sk_is_transaction(command)) return is_costly_command(space, command);
     sk_transaction transaction;
     if (sk_transaction_read(command, &transaction) < 0 || !sk_transaction_is_request(&transaction)) return false;
     while (sk_transaction_next(&transaction, &command)) {
-        if (weight_of(space, command) >= COSTLY_MIN) return true;
+        if (is_costly_command(space, command)) return true;
     }
     return false;
 }

@@ -36,8 +36,6 @@ void sk_brake_note_backlog(sk_brake *brake, const sk_space *space, uint64_t hand
 void sk_brake_begin_pass(sk_brake *brake, const sk_env *env, uint64_t answered, uint64_t numbered);
 // Once a turn, while there is a leader. A refused write would let the rest of its pipeline run without it.
 void sk_brake_renew_patience(sk_brake *brake, const sk_env *env);
-// About how many bytes a command, or all of a transaction, reads or makes besides its own.
-uint64_t sk_brake_weight(const sk_space *space, sk_slice command);
 bool sk_brake_is_costly(const sk_space *space, sk_slice command);
 // True: a costly write must wait. Otherwise call sk_brake_admit if it gets a number.
 bool sk_brake_holds(sk_brake *brake, const sk_env *env);

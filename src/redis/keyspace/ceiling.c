@@ -2,13 +2,16 @@
 
 #include <stdio.h>
 #include "base/hash.h"
+#include "base/numbers.h"
 #include "base/words.h"
 #include "redis/keyspace/admit.h"
+#include "redis/keyspace/keyspace.h"
 #include "redis/part.h"
+#include "redis/table.h"
 
 enum { MARGIN_MIN = 512 * 1024, ACCOUNT_MAX = 512 * 1024 };
 
-static const char row[] = "ceiling"; // the rows of accounts begin so too
+static const char row[] = "ceiling"; // SK_CEILING_PEAK and the rows of accounts begin so too
 
 uint64_t sk_ceiling_of(const sk_keyspace *keyspace)
 {
@@ -69,6 +72,39 @@ sk_ceiling_account sk_ceiling_function_account(sk_slice name)
 bool sk_ceiling_is_spent(const sk_keyspace *keyspace, sk_ceiling_account account)
 {
     return sk_metadata_counter(&keyspace->metadata, account.row).meta > ACCOUNT_MAX;
+}
+
+// A write's weight, less what it only searches or replaces. The commands of a part, such as readings, never count.
+static uint64_t growth_of_request(const sk_keyspace *keyspace, const sk_request *request)
+{
+    const sk_command *command = request->command;
+    if (!command || sk_command_part(command) || (command->flags & SK_COMMAND_SEARCHES)) return 0;
+    uint64_t weight = sk_keyspace_weight(&keyspace->machine, command, request->argc, request->argv, 0);
+    // After a RENAME, the next command may make the value anew.
+    bool replaces = weight && (command->keys[0].use & SK_KEY_HOW) != SK_KEY_LOOK && command->run != sk_run_rename &&
+                    command->run != sk_run_renamenx;
+    sk_value old;
+    if (replaces && sk_tree_get(&keyspace->keys, request->argv[command->keys[0].first], &old))
+        weight = sk_minus(weight, old.bytes.size);
+    return sk_min(weight, UINT32_MAX); // an offset may be any number, and sums must not wrap
+}
+
+static uint64_t growth_of(const sk_keyspace *keyspace, sk_slice command)
+{
+    sk_request_read read;
+    sk_request_read_begin(&read, command);
+    uint64_t growth = growth_of_request(keyspace, &read.request);
+    sk_request_read_end(&read);
+    return growth;
+}
+
+uint64_t sk_ceiling_growth(const sk_keyspace *keyspace, sk_slice request)
+{
+    sk_transaction transaction;
+    uint64_t growth = 0;
+    if (sk_transaction_read(request, &transaction) < 0) return growth_of(keyspace, request);
+    for (sk_slice command; sk_transaction_next(&transaction, &command);) growth += growth_of(keyspace, command);
+    return growth;
 }
 
 static bool adds_for_program(const sk_keyspace *keyspace, sk_slice command)

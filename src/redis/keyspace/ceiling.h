@@ -1,7 +1,8 @@
 // How much programs may hold in a space while the site is short of memory (node/cluster/headroom.h).
 //
-// It binds programs at once. Each administrator, and each function that rules call, has an *account* of what it has added
-// above the ceiling, and is bound like a program once that is spent. So only its own leak stops it.
+// It binds programs at once. Each administrator, and each function that rules call, has an *account*, and is bound like a
+// program once that is spent. It is charged for raising the space's *peak* above the ceiling. So what takes the place of
+// expired or deleted keys costs nothing.
 //
 //     the ceiling          programs may not add; administrators are charged
 //     one margin above     workers' scripts may not add either
@@ -15,6 +16,7 @@
 #include "redis/request.h"
 
 #define SK_ERR_CEILING SK_ERR_OOM " The site is short of memory: delete keys, or give its machines more"
+#define SK_CEILING_PEAK "ceiling peak" // a counter
 
 uint64_t sk_ceiling_of(const sk_keyspace *keyspace);                        // 0: there is none
 uint64_t sk_ceiling_bytes(const sk_keyspace *keyspace);                     // what counts against it
@@ -30,6 +32,8 @@ sk_ceiling_account sk_ceiling_user_account(uint32_t user);
 sk_ceiling_account sk_ceiling_function_account(sk_slice name);
 bool sk_ceiling_is_spent(const sk_keyspace *keyspace, sk_ceiling_account account);
 
+// About how many bytes a command, encoded, or all of a transaction, may make besides its own.
+uint64_t sk_ceiling_growth(const sk_keyspace *keyspace, sk_slice request);
 // Whether a command, encoded, or one of a transaction, may add to what counts against a ceiling.
 bool sk_ceiling_concerns(const sk_keyspace *keyspace, sk_slice request);
 // For a request of somebody whom the ceiling binds. True: the error has been replied.
