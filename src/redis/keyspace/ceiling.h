@@ -15,7 +15,7 @@
 #include "redis/keyspace/data.h"
 #include "redis/request.h"
 
-#define SK_ERR_CEILING SK_ERR_OOM " The site is short of memory: delete keys, or give its machines more"
+#define SK_ERR_CEILING  SK_ERR_OOM " The site is short of memory: delete keys, or give its machines more"
 #define SK_CEILING_PEAK "ceiling peak" // a counter
 
 uint64_t sk_ceiling_of(const sk_keyspace *keyspace);                        // 0: there is none
