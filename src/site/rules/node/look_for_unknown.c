@@ -17,6 +17,7 @@
 #include "site/rules/state/remarks.h"
 #include "site/rules/state/retired.h"
 #include "site/rules/state/room.h"
+#include "site/rules/state/samples_ahead.h"
 #include "site/rules/state/stale.h"
 #include "site/rules/step/reach.h"
 #include "site/series/format/origin.h"
@@ -244,18 +245,19 @@ static bool tells_of_following(sk_look *look, const sk_rule *rule, sk_slice key)
 }
 
 // Nor can it tell a clock's readings from a forecast. They are readings if the last leader has followed them, or has
-// found the series unknown while their times went by.
+// found the series unknown while their times went by. A forecast may be so after a gap, or just after a late upload.
 static void inherit_clock(sk_look *look, const sk_rule *rule, sk_watched_input *input, sk_slice name,
                           const sk_series *series)
 {
     sk_value row;
     bool is_unknown = sk_rule_row_get(keyspace_of(look), SK_RULE_ROW(UNKNOWN, .id = rule->id, .name = name), &row);
     uint64_t since_ms = is_unknown ? (uint64_t)sk_double_of(row.meta) : look->wall_ms;
-    bool were_passed_over = since_ms + SK_RULE_NEAR_MS < look->wall_ms &&
+    bool is_ahead = series->newest.time > look->wall_ms + SK_RULE_NEAR_MS;
+    bool were_passed_over = is_ahead && !sk_has_slots(series) && since_ms + SK_RULE_NEAR_MS < look->wall_ms &&
                             sk_series_count(series, since_ms + SK_RULE_NEAR_MS, look->wall_ms) > 1;
-    if (were_passed_over) input->memory.heard_ms = since_ms;
-    if (were_passed_over || tells_of_following(look, rule, input->key))
-        input->memory.future = (sk_series_future){.newest = input->memory.newest, .is_inherited = true};
+    if (!were_passed_over && !tells_of_following(look, rule, input->key)) return;
+    if (is_unknown) input->memory.heard_ms = sk_min(input->memory.heard_ms, since_ms);
+    input->memory.future = (sk_series_future){.newest = input->memory.newest, .is_inherited = true};
 }
 
 // A step back of the date makes no reading younger, or a rule that is blind would switch by a dead sensor's last one.
@@ -280,8 +282,7 @@ void sk_look_at_input(sk_look *look, const sk_rule *rule, sk_watched_input *inpu
     how.had_run_out = was_wrong && had_run_out(look, keyspace, input, newest);
     input->memory = recall(look, keyspace, input, how.series);
     if (was_wrong && how.reach_ms && !input->wall_ms) inherit_stranding(look, rule, name, how.series, &input->memory);
-    if (!was_wrong && how.reads_present && !input->wall_ms && newest > look->wall_ms + SK_RULE_NEAR_MS)
-        inherit_clock(look, rule, input, name, how.series);
+    if (!was_wrong && how.reads_present && !input->wall_ms) inherit_clock(look, rule, input, name, how.series);
     if (!input->wall_ms) age_by_step(look, rule, name, &input->memory);
     if (heard_ms) input->memory.heard_ms = heard_ms;
     count_wait(look, &route, input);

@@ -5,13 +5,20 @@
 #include "site/series/format/description.h"
 
 enum { AHEAD_MS = SK_WINDOW_AHEAD_MS, NEAR_MS = SK_RULE_NEAR_MS };
-enum { TICK_MAX_MS = 6 * 60 * 1000 };        // no forecast gains single samples so often without being revised
+enum { SLOT_MS = 60 * 1000 };
+enum { TICK_MAX_MS = 6 * 60 * 1000 };        // a series that gains single samples more seldom may be a forecast
 enum { FAR_AHEAD_MS = 24 * 60 * 60 * 1000 }; // more than a wrong time zone explains
 
 uint64_t sk_declared_hold_ms(const sk_series *series)
 {
     sk_description description = sk_description_of(series->description);
     return sk_min((uint64_t)sk_description_hold_ms(&description), SK_FOR_EVER);
+}
+
+bool sk_has_slots(const sk_series *series)
+{
+    uint64_t newest = series->newest.time;
+    return newest % SLOT_MS == 0 && sk_series_count(series, sk_minus(newest + 1, SLOT_MS), newest) == 1;
 }
 
 static uint64_t last_interval_ms(const sk_rule_input *input, sk_series_reader *reader)
@@ -46,7 +53,8 @@ static void note_newest(const sk_hearing *hearing, const sk_rule_input *input, s
     sk_sample first;
     bool is_single = sk_series_first_from(reader, future->newest, &first) && first.time + AHEAD_MS > newest;
     // Only the rule's own space tells of the revisions by which a forecast shows.
-    bool ticks = is_single && step_ms <= TICK_MAX_MS && input->keyspace == hearing->own && !future->late_lead_s;
+    bool is_unrevised = input->keyspace == hearing->own && !future->is_revised;
+    bool ticks = is_single && step_ms <= TICK_MAX_MS && is_unrevised && !sk_has_slots(input->series);
     bool goes_on = has_readings_ahead(input) && is_single;
     uint64_t present = goes_on ? (future->present ? future->present : future->newest - 1) : before.time;
     bool is_stray =
@@ -126,6 +134,18 @@ static bool mixes_readings(const sk_hearing *hearing, const sk_rule_input *input
            old.time <= hearing->now_ms + sk_rule_later(last_interval_ms(input, reader), AHEAD_MS);
 }
 
+// A forecast's last sample counts from its time like the others, and not from its arrival long ago.
+static void note_end_of_forecast(const sk_hearing *hearing, const sk_rule_input *input, sk_series_reader *reader)
+{
+    sk_series_memory *memory = input->memory;
+    uint64_t newest = input->series->newest.time;
+    if (!memory->future.count || memory->future.is_clocks || newest > hearing->now_ms + AHEAD_MS) return;
+    if (!input->reach_ms || input->was_unknown) return;
+    uint64_t interval_ms = last_interval_ms(input, reader);
+    if (interval_ms <= sk_declared_hold_ms(input->series) && memory->heard_ms + AHEAD_MS + interval_ms < newest)
+        memory->heard_ms = sk_min(newest, hearing->now_ms);
+}
+
 // The last sample to have arrived counts, however far others lie in the future. But a forecast is read by its times, one
 // stray sample disturbs no query, and a window cannot follow a clock that is ahead.
 uint64_t sk_newest_that_counts(const sk_hearing *hearing, const sk_rule_input *input, sk_series_reader *reader,
@@ -136,11 +156,13 @@ uint64_t sk_newest_that_counts(const sk_hearing *hearing, const sk_rule_input *i
     bool is_same = future->newest == newest + 1;
     standing->is_by_arrival = input->present_time;
     if (input->present_time) return input->present_time == newest ? newest : note_outranking(hearing, input);
+    if (is_same) note_end_of_forecast(hearing, input, reader);
     if (newest <= near_ms && !(is_same && future->present && (!future->lead_ms || future->is_clocks))) {
         // What has been the present value stays so, though the site's time has gone back.
         bool is_due = newest <= now_ms + SK_PRESENT_SLACK_MS;
         bool is_clocks = is_due || (is_same ? future->is_clocks : future->present != 0);
-        *future = (sk_series_future){.newest = newest + 1, .is_clocks = is_clocks};
+        bool is_inherited = is_same && future->is_inherited;
+        *future = (sk_series_future){.newest = newest + 1, .is_clocks = is_clocks, .is_inherited = is_inherited};
         standing->is_by_arrival = !is_due && future->is_clocks && input->reads_present;
         return newest;
     }
