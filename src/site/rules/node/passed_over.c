@@ -11,6 +11,7 @@
 #include "site/rules/state/outranked.h"
 #include "site/rules/state/progress.h"
 #include "site/rules/state/readings.h"
+#include "site/rules/state/samples_ahead.h"
 #include "site/rules/state/stale.h"
 #include "site/rules/state/starts.h"
 #include "site/rules/state/stuck_clock.h"
@@ -428,6 +429,18 @@ static bool may_go_by_forecast(const rule_trial *self)
            (sk_start_waits(self->own, rule, true, UINT64_MAX) || sk_start_waits(self->own, rule, false, UINT64_MAX));
 }
 
+// The other way round, a query may take such a clock for a forecast. If it cannot see the series, another alarm says so.
+static bool may_read_clock_late(const rule_trial *self)
+{
+    const sk_watched_input *input = self->input;
+    const sk_keyspace *keyspace = self->how->keyspace;
+    uint64_t newest = self->how->series->newest.time;
+    const sk_series_future *future = &input->memory.future;
+    if (!future->may_be_clocks || !self->how->reach_ms || (future->is_clocks && self->how->reads_present)) return false;
+    return sk_declared_hold_ms(self->how->series) && input->verdict.reason != SK_IS_AHEAD &&
+           sk_site_time_is_sure(keyspace) && !sk_is_wrong_date(keyspace, newest);
+}
+
 // The warning lasts for as long as samples come ahead. Else that of a slow sensor would end and begin with each one.
 static clock_warning ask_of_forecast(const rule_trial *self)
 {
@@ -440,7 +453,12 @@ static clock_warning ask_of_forecast(const rule_trial *self)
         SK_FOLLOWS_CLOCK ", and switches by each sample at once. If it is a "
                          "forecast, give it a hold, add several samples with each write and create the rule again. "
                          "Otherwise set that clock, and delete the future samples of ";
-    return (clock_warning){input->warns_of_forecast ? complaint : NULL, .next_ms = SK_RULE_NEVER};
+    if (!input->warns_of_forecast) complaint = NULL;
+    if (!complaint && may_read_clock_late(self))
+        complaint = "reads a series as a forecast, though it gains one sample at a time. If a sensor's clock is ahead, "
+                    "its readings count late, so set that clock. If it is a forecast, add several samples with each "
+                    "write. Check ";
+    return (clock_warning){complaint, .next_ms = SK_RULE_NEVER};
 }
 
 // ---- Uploads ----

@@ -8,7 +8,8 @@
 //
 // The first two also blind an urgent cut-out with a safe word, if they are beyond the limit. The last two must be dated
 // after the rule was given its limit. Their warning lasts a day.
-// The same alarm tells that a rule which starts or releases follows a clock that is ahead, which may be a forecast.
+// The same alarm tells that a rule which starts or releases follows a clock that is ahead, which may be a forecast,
+// or that a query reads a forecast which may be such a clock.
 //
 // Where one series can fire a query alone, its *stand-in* answers at once, and names the very series. That is the plain
 // rule that the query is to this input:

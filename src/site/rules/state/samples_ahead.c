@@ -2,11 +2,13 @@
 
 #include "base/numbers.h"
 #include "site/rules/state/device_clock.h"
+#include "site/rules/state/track.h"
 #include "site/series/format/description.h"
+#include "site/series/state/value.h"
 
 enum { AHEAD_MS = SK_WINDOW_AHEAD_MS, NEAR_MS = SK_RULE_NEAR_MS };
 enum { SLOT_MS = 60 * 1000 };
-enum { TICK_MAX_MS = 6 * 60 * 1000 };        // a series that gains single samples more seldom may be a forecast
+enum { TICK_MAX_MS = 6 * 60 * 1000 };        // samples that are further apart may well be a forecast's
 enum { FAR_AHEAD_MS = 24 * 60 * 60 * 1000 }; // more than a wrong time zone explains
 
 uint64_t sk_declared_hold_ms(const sk_series *series)
@@ -40,8 +42,9 @@ static bool has_readings_ahead(const sk_rule_input *input)
            (falls_silent || future->lead_ms <= input->lookback_ms);
 }
 
-// A forecast goes on from the present. A clock that is ahead keeps its lead, and has left a gap or adds one sample every
-// few minutes. A sample that leaps far beyond a known lead is a stray, and the present value stays.
+// A forecast goes on from the present. A clock that is ahead has left a gap, and then keeps its lead. Once the gap has
+// passed, only batches and revisions tell the two apart. A sample that leaps far beyond a known lead is a stray, and the
+// present value stays.
 static void note_newest(const sk_hearing *hearing, const sk_rule_input *input, sk_series_reader *reader,
                         sk_sample before, sk_sample after)
 {
@@ -53,14 +56,16 @@ static void note_newest(const sk_hearing *hearing, const sk_rule_input *input, s
     sk_sample first;
     bool is_single = sk_series_first_from(reader, future->newest, &first) && first.time + AHEAD_MS > newest;
     // Only the rule's own space tells of the revisions by which a forecast shows.
-    bool is_unrevised = input->keyspace == hearing->own && !future->is_revised;
-    bool ticks = is_single && step_ms <= TICK_MAX_MS && is_unrevised && !sk_has_slots(input->series);
+    bool ticks = is_single && input->keyspace == hearing->own && !future->is_revised &&
+                 (future->may_be_clocks ? lead_ms <= future->lead_ms + slack_ms
+                                        : keeps_lead && after.time < newest && lead_ms > SK_RULE_AHEAD_MS);
     bool goes_on = has_readings_ahead(input) && is_single;
     uint64_t present = goes_on ? (future->present ? future->present : future->newest - 1) : before.time;
     bool is_stray =
         (goes_on || (future->present && !future->lead_ms)) && lead_ms > future->lead_ms + input->lookback_ms;
-    bool is_clocks = goes_on || (keeps_lead && (future->is_clocks || has_gap || ticks));
-    *future = (sk_series_future){newest + 1, lead_ms, .present = is_stray ? present : 0, .is_clocks = is_clocks};
+    bool is_clocks = goes_on || (keeps_lead && (future->is_clocks || has_gap));
+    *future = (sk_series_future){newest + 1, lead_ms, .present = is_stray ? present : 0, .is_clocks = is_clocks,
+                                 .may_be_clocks = ticks && hearing->is_level_6};
 }
 
 // The newest sample is the same as at the last look. Others may have come since, which lie before it.

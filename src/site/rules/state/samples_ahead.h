@@ -3,7 +3,8 @@
 #ifndef SK_SITE_RULES_STATE_SAMPLES_AHEAD_H
 #define SK_SITE_RULES_STATE_SAMPLES_AHEAD_H
 
-#include "site/rules/state/unknown.h"
+#include "site/rules/state/hearing.h"
+#include "site/rules/state/input.h"
 
 #define SK_FOR_EVER ((uint64_t)1 << 60) // sums of it do not overflow
 

@@ -16,7 +16,6 @@
 #include "site/series/state/index.h"
 #include "site/series/state/last_deleted.h"
 #include "site/series/state/removed_devices.h"
-#include "site/series/state/share.h"
 #include "site/series/state/table.h"
 
 enum { DEVICE_SERIES_MAX = 16, COUNTED_MAX = 1000, PACE_WORK = SK_PACE_INTERVALS };
@@ -26,15 +25,6 @@ enum { DAY_MS = 24 * 60 * 60 * 1000 };
 enum { TIMER_MIN_MS = 5000 }; // faster readings may be a burst
 
 // ---- Routes ----
-
-void sk_hearing_init(sk_hearing *hearing, const sk_keyspace *keyspace, uint64_t clock_ms, uint64_t now_ms)
-{
-    uint64_t resumed_ms = sk_rule_row_number(keyspace, SK_RULE_ROW(HEARD, .id = 0));
-    hearing->own = keyspace;
-    hearing->now_ms = now_ms;
-    hearing->since_ms = resumed_ms ? sk_minus(now_ms, sk_minus(clock_ms, resumed_ms)) : 0;
-    hearing->is_full = sk_keyspace_is_full(keyspace, 0) && !sk_series_reserve_takes_all(keyspace, 0);
-}
 
 static bool find_device(const sk_hearing *hearing, sk_slice id, sk_device *out)
 {
@@ -106,16 +96,6 @@ uint64_t sk_series_online_since(const sk_hearing *hearing, const sk_series *seri
     return route.presence.state == SK_PRESENCE_ONLINE && !route.broken.size ? sk_rule_later(route.since_ms, 1) : 0;
 }
 
-static const sk_keyspace *site_of(const sk_hearing *hearing)
-{
-    return hearing->registry ? hearing->registry : hearing->own;
-}
-
-bool sk_hearing_is_wrong_date(const sk_hearing *hearing, const sk_keyspace *keyspace, uint64_t time)
-{
-    return keyspace ? sk_is_wrong_date(keyspace, time) : sk_is_wrong_mergeable_date(site_of(hearing), time);
-}
-
 // Each return gives a device `connect_ms` to find the site again. If cuts keep coming before that time is over, it would
 // hide a dead sensor for good, so it then lapses. After a longer run it is given again.
 static uint64_t left_after(const sk_hearing *hearing, sk_listening listening, uint64_t wait_ms, uint64_t connect_ms)
@@ -137,8 +117,8 @@ static uint64_t wait_left_ms(const sk_hearing *hearing, const sk_reading_route *
         question.links = route->links;
         question.link_count = route->link_count;
     }
-    uint64_t left_ms = left_after(hearing, sk_listening_of(site_of(hearing), &question), wait_ms, connect_ms);
-    if (hearing->own == site_of(hearing)) return left_ms;
+    uint64_t left_ms = left_after(hearing, sk_listening_of(sk_hearing_site(hearing), &question), wait_ms, connect_ms);
+    if (hearing->own == sk_hearing_site(hearing)) return left_ms;
     // The site's record lacks the restarts of a gateway's own space.
     return sk_min(left_ms, left_after(hearing, sk_listening_of(hearing->own, &question), wait_ms, connect_ms));
 }
@@ -167,7 +147,8 @@ static bool find_valid(sk_series_reader *reader, const sk_rule *rule, uint64_t u
 static uint64_t pace_of(const sk_hearing *hearing, const sk_rule *rule, const sk_series *series, uint64_t time,
                         uint64_t least_ms)
 {
-    return sk_min(sk_rule_pace_ms(site_of(hearing), rule, series, time, sk_rule_later(least_ms, 1)), SK_FOR_EVER);
+    return sk_min(sk_rule_pace_ms(sk_hearing_site(hearing), rule, series, time, sk_rule_later(least_ms, 1)),
+                  SK_FOR_EVER);
 }
 
 // Whether nine of ten intervals are about that long, and an unchanged value has been sent too.
@@ -253,7 +234,7 @@ static bool goes_on_as_forecast(const sk_hearing *hearing, const sk_series *seri
     uint64_t hold_ms = sk_declared_hold_ms(series), now_ms = hearing->now_ms;
     if (!hold_ms || !sk_series_last_until(reader, now_ms, &before) || !sk_series_first_from(reader, now_ms + 1, &after))
         return false;
-    if (before.time > sk_outage_latest(site_of(hearing)).now_ms + AHEAD_MS) return true;
+    if (before.time > sk_outage_latest(sk_hearing_site(hearing)).now_ms + AHEAD_MS) return true;
     return after.time - before.time <= (hold_ms < SK_FOR_EVER ? hold_ms : 2 * (series->newest.time - after.time));
 }
 
@@ -262,7 +243,8 @@ static bool has_newer_reading(const sk_hearing *hearing, const sk_rule_input *in
                               uint64_t until)
 {
     sk_sample last;
-    return sk_series_last_until(reader, until, &last) && last.time >= sk_outage_latest(site_of(hearing)).now_ms &&
+    return sk_series_last_until(reader, until, &last) &&
+           last.time >= sk_outage_latest(sk_hearing_site(hearing)).now_ms &&
            !sk_hearing_is_wrong_date(hearing, input->keyspace, last.time);
 }
 
@@ -276,7 +258,7 @@ static void note_renewal(const sk_hearing *hearing, const sk_rule_input *input)
         *stranding = (sk_series_stranding){0};
         return;
     }
-    sk_outage latest = sk_outage_latest(site_of(hearing));
+    sk_outage latest = sk_outage_latest(sk_hearing_site(hearing));
     if (stranding->outage != latest.number) stranding->renewed_ms = 0;
     stranding->outage = latest.number;
     uint64_t newest = input->series->newest.time, now_ms = hearing->now_ms;
@@ -472,7 +454,8 @@ static bool keeps_reconnecting(const sk_hearing *hearing, const sk_rule_input *i
 // it seem later, and only the reading's own time shows how many runs have followed.
 static uint64_t unheard_since(const sk_hearing *hearing, const input_facts *facts)
 {
-    bool has_moved = facts->heard_ms < hearing->since_ms && sk_outage_last_return(site_of(hearing)).lost_ms > NEAR_MS;
+    bool has_moved =
+        facts->heard_ms < hearing->since_ms && sk_outage_last_return(sk_hearing_site(hearing)).lost_ms > NEAR_MS;
     return has_moved && facts->valid_time ? sk_min(facts->heard_ms, facts->valid_time) : facts->heard_ms;
 }
 
@@ -482,7 +465,7 @@ static uint64_t unheard_since(const sk_hearing *hearing, const input_facts *fact
 static bool must_not_see_early(const sk_hearing *hearing, const sk_rule *rule, const sk_rule_input *input)
 {
     return hearing->is_level_6 && sk_rule_keeps_truth(rule, SK_LEVEL_6) && sk_rule_tells_unknown(rule) &&
-           (rule->watches == SK_RULE_QUERY || rule->threshold) && sk_site_time_is_sure(site_of(hearing)) &&
+           (rule->watches == SK_RULE_QUERY || rule->threshold) && sk_site_time_is_sure(sk_hearing_site(hearing)) &&
            input->was_unknown && !input->holds_cut_out;
 }
 
@@ -589,7 +572,7 @@ static uint64_t reachable_ms_since(const sk_hearing *hearing, const sk_reading_r
     }
     sk_listening_question question = {
         {from_ms, to_ms}, hearing->registry, route->links + 1, .link_count = (size_t)sk_minus(route->link_count, 1)};
-    return sk_listening_of(site_of(hearing), &question).total_ms;
+    return sk_listening_of(sk_hearing_site(hearing), &question).total_ms;
 }
 
 uint64_t sk_device_wait_ends_by(const sk_hearing *hearing, const sk_reading_route *route, uint64_t from_ms,
