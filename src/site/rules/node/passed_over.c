@@ -8,6 +8,7 @@
 #include "promql/request.h"
 #include "promql/syntax.h"
 #include "redis/keyspace/site_time.h"
+#include "site/rules/state/old_reading.h"
 #include "site/rules/state/outranked.h"
 #include "site/rules/state/progress.h"
 #include "site/rules/state/readings.h"
@@ -309,36 +310,89 @@ static new_level judge_recent_thirds(rule_trial *self, const sk_rule_track *trac
     return all;
 }
 
-// The windows that were open at the step close only when the clock is back there, and are mixed by then. That of the
-// first reading after the step may never be judged, since the rule follows the clock from the second.
-static bool has_skipped_alarm(rule_trial *self, const sk_rule_track *track)
+static bool is_small_step(const rule_trial *self, uint64_t from, uint64_t to)
+{
+    return sk_minus(from, to) <= sk_rule_later(SMALL_STEP_MS, self->plain->window_ms / 10);
+}
+
+// A step of the site's own time concerns all rules at once, and the samples ahead of a query may be a schedule.
+static bool blames_sensor(const rule_trial *self)
+{
+    const sk_keyspace *keyspace = self->how->keyspace;
+    return sk_rule_is_of_series(self->rule) && sk_site_time_is_sure(keyspace) &&
+           !sk_is_wrong_date(keyspace, self->how->series->newest.time);
+}
+
+// A rule does not follow a clock that falls back within its open windows. But the writes show that step too.
+static bool is_back_in_open_windows(const sk_rule_track *track)
+{
+    sk_device_write first = track->old.first, last = {track->written, track->written_at};
+    return first.came_at && first.came_at < last.came_at && first.time < last.time && last.time < track->seen &&
+           sk_writes_drift_ms(first, last) <= (last.came_at - first.came_at) / 10;
+}
+
+// Counts the samples beyond the limit in the `span_ms` that end with `time`, and before `*until`. That moves to the
+// earliest one read, so that periods which overlap count none twice.
+static size_t count_beyond(rule_trial *self, uint64_t time, uint64_t span_ms, uint64_t *until)
 {
     enum { SAMPLES_MAX = 4096 };
-    uint64_t work = 0, newest = self->how->series->newest.time;
-    const uint64_t times[] = {newest, sk_minus(newest, self->rule->late_ms), track->old.first.time};
-    bool fires = false;
-    if (track->flags & SK_TRACK_FIRING) return false;
-    for (size_t i = 0; !fires && i < sizeof times / sizeof *times; i++)
-        fires = times[i] && sk_rule_judge(&self->view, times[i] + 1, SAMPLES_MAX, &(double){0}, &work) == SK_RULE_EVENT;
-    self->work += work / SK_SERIES_WORK_SAMPLES;
-    return fires;
+    size_t seen = 0, count = 0;
+    sk_sample sample;
+    for (*until = sk_min(*until, time + 1);
+         seen < SAMPLES_MAX && *until && sk_series_last_until(&self->reader, *until - 1, &sample) &&
+         time - sample.time < span_ms;
+         *until = sample.time, seen++)
+        count += sk_rule_crosses(&self->view, false, sample.value);
+    self->work += seen / SK_SERIES_WORK_SAMPLES;
+    return count;
+}
+
+// Whether a sample beyond the limit lies in a window that the step has spoilt for a rule on a level. There are three kinds:
+//   1. Those that were open at the step close only when the clock is back there, and are mixed by then.
+//   2. Those that the clock has just passed are mixed, if it is among old samples.
+//   3. That of the first reading after the step may never be judged, since the rule follows the clock from the second.
+static bool may_hide_peak(rule_trial *self, const sk_rule_track *track)
+{
+    enum { WRITES_TO_FOLLOW = 4 };
+    const sk_rule *rule = self->rule;
+    bool is_followed = track->flags & SK_TRACK_SET_BACK;
+    uint64_t left_at = is_followed ? self->how->series->newest.time : track->seen;
+    uint64_t place = is_followed ? track->seen : track->written;
+    uint64_t first = track->old.first.came_at ? sk_min(track->old.first.time, place) : place;
+    uint64_t open_ms = rule->window_ms + rule->late_ms + rule->for_ms;
+    if (!blames_sensor(self) || is_small_step(self, left_at, first)) return false;
+    if (place + sk_minus(self->clock_ms, track->written_at) > left_at + open_ms) return false; // it has fallen silent
+    bool is_mixed = sk_rule_is_among_old(rule, track, &self->reader, &(sk_sample){0});
+    // A clock in a gap may not reach the old samples for years, so there the step is news only for a while.
+    if (is_followed && !is_mixed &&
+        (!track->old.first.came_at ||
+         (place - first > open_ms + 2 * MINUTE_MS && sk_series_count(self->how->series, first, place) > WRITES_TO_FOLLOW)))
+        return false;
+    bool dilutes = !takes_worst(rule);
+    uint64_t until = UINT64_MAX;
+    size_t count = 0;
+    if (is_followed || dilutes) count += count_beyond(self, left_at, open_ms, &until);
+    if (dilutes && (is_mixed || !is_followed)) count += count_beyond(self, place, rule->window_ms + open_ms, &until);
+    // A reading that holds on, and has long been the only one, has had its warning as a stray.
+    bool was_stray = !is_mixed && self->input->verdict.holds_on &&
+                     track->written_at >= track->old.first.came_at + rule->unknown_ms + SK_STALE_SETTLES_MS;
+    if (!was_stray && (is_followed || first < sk_rule_window(rule, track->next).from))
+        count += count_beyond(self, first, rule->window_ms, &until);
+    return count > (rule->for_ms > rule->window_ms); // a lone sample leaves the windows before such a FOR is over
 }
 
 // Whether old samples may have changed the rule's verdict. One reading says nothing of a total or a change, so there any
-// may have. A step of the site's own time concerns all rules at once, and only those in danger speak of it.
-// A query also speaks only then, since the samples ahead may be a schedule.
+// may have. Unless the sensor is to blame, only rules in danger speak.
 static bool mix_matters(rule_trial *self, const sk_rule_track *track, bool is_in_doubt, bool is_in_danger)
 {
     const sk_rule *rule = self->rule;
-    const sk_keyspace *keyspace = self->how->keyspace;
     uint64_t newest = self->how->series->newest.time;
-    uint64_t step_ms = newest - (track->old.first.came_at ? sk_min(track->old.first.time, track->seen) : track->seen);
-    if (step_ms <= sk_rule_later(SMALL_STEP_MS, self->plain->window_ms / 10)) return false;
+    if (is_small_step(self, newest, track->old.first.came_at ? sk_min(track->old.first.time, track->seen) : track->seen))
+        return false;
     // A single sample ahead is a stray, and shows no clock.
     if (!sk_rule_is_of_series(rule) && sk_series_count(self->how->series, track->seen + 1, newest) < 2) return false;
-    if (!sk_rule_is_of_series(rule) || !sk_site_time_is_sure(keyspace) || sk_is_wrong_date(keyspace, newest))
-        return is_in_doubt && is_in_danger && !sk_rule_only_starts(rule);
-    if (sk_rule_measure(rule) != SK_MEASURE_LEVEL || has_skipped_alarm(self, track)) return true;
+    if (!blames_sensor(self)) return is_in_doubt && is_in_danger && !sk_rule_only_starts(rule);
+    if (sk_rule_measure(rule) != SK_MEASURE_LEVEL) return true;
     return is_in_doubt && (!takes_worst(rule) || (sk_rule_keeps_truth(rule, SK_LEVEL_6) && !sk_rule_protects(rule)));
 }
 
@@ -360,49 +414,77 @@ static bool find_track(const rule_trial *self, bool warns, sk_rule_track *out)
     return true;
 }
 
-// The warning comes once, and lasts until the old samples have left the rule's windows and its FOR, or a level has fired
-// beyond them. Late writes wake the input, and so does any while it warns.
-static clock_warning ask_of_step_back(rule_trial *self, bool is_inherited)
+static uint64_t minutes_to_warn(const rule_trial *self)
 {
-    sk_watched_input *input = self->input;
-    clock_warning none = {.next_ms = SK_RULE_NEVER};
-    sk_rule_track track;
-    sk_sample next, last;
-    uint64_t left = sk_minus(input->mixed_minutes, sk_minus(self->clock_ms / MINUTE_MS, input->clock_ms / MINUTE_MS));
-    input->mixed_minutes = 0;
-    if (!find_track(self, left, &track)) return none;
-    bool is_set_back = track.flags & SK_TRACK_SET_BACK;
-    if (!is_set_back && !left && !is_inherited) return none;
-    begin_trial(self);
     const sk_rule *rule = self->plain;
-    if (!rule || !rule->window_ms) return none;
-    bool is_level = sk_rule_measure(rule) == SK_MEASURE_LEVEL;
-    if (!is_set_back && is_level && (track.flags & SK_TRACK_FIRING)) return none;
+    return (rule->window_ms + rule->every_ms + rule->late_ms + rule->for_ms + self->rule->unknown_ms) / MINUTE_MS + 2;
+}
 
-    bool is_mixed = sk_rule_is_among_old(rule, &track, &self->reader, &next);
+// Returns for how many more minutes the mixed windows deserve a warning, of which `left` remain.
+static uint64_t ask_of_mix(rule_trial *self, const sk_rule_track *track, uint64_t left, bool is_inherited, bool *blinds)
+{
+    const sk_rule *rule = self->plain;
+    sk_sample next, last;
+    bool is_mixed = sk_rule_is_among_old(rule, track, &self->reader, &next);
     // The inherited warning may be of another kind, such as that of an upload, so it must begin no blindness.
     bool was_blind =
-        is_inherited && sk_rule_row_exists(self->own, SK_RULE_ROW(UNSEEN, .id = rule->id, .name = input->key));
-    if (!is_mixed && !left && !was_blind) return none;
-    new_level level = is_level ? judge_recent_thirds(self, &track) : (new_level){0};
-    uint64_t silent_ms = sk_minus(self->clock_ms, track.written_at);
+        is_inherited && sk_rule_row_exists(self->own, SK_RULE_ROW(UNSEEN, .id = rule->id, .name = self->input->key));
+    if (!is_mixed && !left && !was_blind) return 0;
+    new_level level = sk_rule_measure(rule) == SK_MEASURE_LEVEL ? judge_recent_thirds(self, track) : (new_level){0};
+    uint64_t silent_ms = sk_minus(self->clock_ms, track->written_at);
     bool is_last_beyond =
-        sk_rule_last_valid(&self->reader, rule, track.seen, &last) && sk_rule_crosses(&self->view, false, last.value);
+        sk_rule_last_valid(&self->reader, rule, track->seen, &last) && sk_rule_crosses(&self->view, false, last.value);
     // Samples beyond the limit are no evidence if they may as well be the old ones, or if calm has followed long ago.
     bool are_old_beyond = is_mixed && sk_rule_crosses(&self->view, false, next.value);
     bool is_in_danger = level.may_be_beyond && !takes_worst(rule) &&
                         (is_last_beyond || (!are_old_beyond && silent_ms <= rule->window_ms));
     // A silent sensor's clock passes the old samples too.
-    is_mixed &= is_in_danger || track.seen + silent_ms <= self->how->series->newest.time;
-    uint64_t lasts_ms = rule->window_ms + rule->every_ms + rule->late_ms + rule->for_ms + self->rule->unknown_ms;
-    if (is_mixed ? left || is_inherited || mix_matters(self, &track, level.is_in_doubt, is_in_danger)
+    is_mixed &= is_in_danger || track->seen + silent_ms <= self->how->series->newest.time;
+    if (is_mixed ? left || is_inherited || mix_matters(self, track, level.is_in_doubt, is_in_danger)
                  : was_blind && is_in_danger)
-        left = lasts_ms / MINUTE_MS + 2;
-    if (!left) return none;
-    input->mixed_minutes = (uint16_t)sk_min(left, UINT16_MAX);
-    return (clock_warning){"may miss an alarm or raise a false one, since a clock seems to have fallen back, and older "
-                           "samples share its windows. Check ",
-                           .next_ms = self->wall_ms + MINUTE_MS, .blinds = is_in_danger};
+        left = minutes_to_warn(self);
+    *blinds = left && is_in_danger;
+    return left;
+}
+
+// The warning lasts until the old samples have left the rule's windows and its FOR, or a level has fired beyond them.
+// Late writes wake the input, and so does any while it warns.
+static clock_warning ask_of_step_back(rule_trial *self, bool is_inherited)
+{
+    enum { ONLY_PEAK = 1 << 15 }; // in `mixed_minutes`: the warning rests on may_hide_peak alone, and blinds nothing
+    enum { REPLAY_LOOK_MS = 5000 };
+    sk_watched_input *input = self->input;
+    clock_warning warning = {.next_ms = SK_RULE_NEVER};
+    sk_rule_track track;
+    bool is_of_peak = input->mixed_minutes & ONLY_PEAK;
+    uint64_t left =
+        sk_minus(input->mixed_minutes % ONLY_PEAK, sk_minus(self->clock_ms / MINUTE_MS, input->clock_ms / MINUTE_MS));
+    input->mixed_minutes = 0;
+    if (!find_track(self, left, &track)) return warning;
+    bool is_set_back = track.flags & SK_TRACK_SET_BACK, is_firing = track.flags & SK_TRACK_FIRING;
+    bool has_stepped = is_set_back || is_back_in_open_windows(&track);
+    if (!has_stepped && !left && !is_inherited) return warning;
+    begin_trial(self);
+    if (!self->plain || !self->plain->window_ms) return warning;
+    bool is_level = sk_rule_measure(self->plain) == SK_MEASURE_LEVEL;
+    if (!is_set_back && is_level && is_firing) return warning;
+
+    uint64_t mix_left = ask_of_mix(self, &track, is_of_peak ? 0 : left, is_inherited, &warning.blinds);
+    if (mix_left) {
+        left = mix_left;
+    } else if (has_stepped && is_level && (left || !is_firing) && may_hide_peak(self, &track)) {
+        sk_rule_view view = self->view;
+        view.track = &track;
+        // If the old writes are a backlog, the live sensor's next reading ends the matter.
+        if (!left && sk_old_writes_may_be_replay(&view)) warning.next_ms = self->wall_ms + REPLAY_LOOK_MS;
+        else left = minutes_to_warn(self);
+    }
+    if (!left) return warning;
+    input->mixed_minutes = (uint16_t)(sk_min(left, ONLY_PEAK - 1) | (mix_left ? 0 : ONLY_PEAK));
+    warning.complaint = "may miss an alarm or raise a false one, since a clock seems to have fallen back, and older "
+                        "samples share its windows. Check ";
+    warning.next_ms = self->wall_ms + MINUTE_MS;
+    return warning;
 }
 
 // ---- Forecasts ----
