@@ -371,7 +371,8 @@ static bool may_hide_peak(rule_trial *self, const sk_rule_track *track)
     bool dilutes = !takes_worst(rule);
     uint64_t until = UINT64_MAX;
     size_t count = 0;
-    if (is_followed || dilutes) count += count_beyond(self, left_at, open_ms, &until);
+    // Within the open windows, the step also shortens a peak that FOR waits for.
+    if (is_followed || dilutes || rule->for_ms) count += count_beyond(self, left_at, open_ms, &until);
     if (dilutes && (is_mixed || !is_followed)) count += count_beyond(self, place, rule->window_ms + open_ms, &until);
     // A reading that holds on, and has long been the only one, has had its warning as a stray.
     bool was_stray = !is_mixed && self->input->verdict.holds_on &&
@@ -379,6 +380,21 @@ static bool may_hide_peak(rule_trial *self, const sk_rule_track *track)
     if (!was_stray && (is_followed || first < sk_rule_window(rule, track->next).from))
         count += count_beyond(self, first, rule->window_ms, &until);
     return count > (rule->for_ms > rule->window_ms); // a lone sample leaves the windows before such a FOR is over
+}
+
+// Whether a window of kind 1 or 3 would fire as it stands. Unlike a mere peak, that is told even if the old writes may be
+// a backlog, since the rule has left those windows for it all the same.
+static bool has_skipped_alarm(rule_trial *self, const sk_rule_track *track)
+{
+    enum { SAMPLES_MAX = 4096 };
+    uint64_t work = 0, newest = self->how->series->newest.time;
+    const uint64_t times[] = {newest, sk_minus(newest, self->rule->late_ms), track->old.first.time};
+    bool fires = false;
+    if (track->flags & SK_TRACK_FIRING) return false;
+    for (size_t i = 0; !fires && i < sizeof times / sizeof *times; i++)
+        fires = times[i] && sk_rule_judge(&self->view, times[i] + 1, SAMPLES_MAX, &(double){0}, &work) == SK_RULE_EVENT;
+    self->work += work / SK_SERIES_WORK_SAMPLES;
+    return fires;
 }
 
 // Whether old samples may have changed the rule's verdict. One reading says nothing of a total or a change, so there any
@@ -392,7 +408,7 @@ static bool mix_matters(rule_trial *self, const sk_rule_track *track, bool is_in
     // A single sample ahead is a stray, and shows no clock.
     if (!sk_rule_is_of_series(rule) && sk_series_count(self->how->series, track->seen + 1, newest) < 2) return false;
     if (!blames_sensor(self)) return is_in_doubt && is_in_danger && !sk_rule_only_starts(rule);
-    if (sk_rule_measure(rule) != SK_MEASURE_LEVEL) return true;
+    if (sk_rule_measure(rule) != SK_MEASURE_LEVEL || has_skipped_alarm(self, track)) return true;
     return is_in_doubt && (!takes_worst(rule) || (sk_rule_keeps_truth(rule, SK_LEVEL_6) && !sk_rule_protects(rule)));
 }
 
