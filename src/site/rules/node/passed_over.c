@@ -365,8 +365,8 @@ static bool may_hide_peak(rule_trial *self, const sk_rule_track *track)
     bool is_mixed = sk_rule_is_among_old(rule, track, &self->reader, &(sk_sample){0});
     // A clock in a gap may not reach the old samples for years, so there the step is news only for a while.
     if (is_followed && !is_mixed &&
-        (!track->old.first.came_at ||
-         (place - first > open_ms + 2 * MINUTE_MS && sk_series_count(self->how->series, first, place) > WRITES_TO_FOLLOW)))
+        (!track->old.first.came_at || (place - first > open_ms + 2 * MINUTE_MS &&
+                                       sk_series_count(self->how->series, first, place) > WRITES_TO_FOLLOW)))
         return false;
     bool dilutes = !takes_worst(rule);
     uint64_t until = UINT64_MAX;
@@ -403,7 +403,8 @@ static bool mix_matters(rule_trial *self, const sk_rule_track *track, bool is_in
 {
     const sk_rule *rule = self->rule;
     uint64_t newest = self->how->series->newest.time;
-    if (is_small_step(self, newest, track->old.first.came_at ? sk_min(track->old.first.time, track->seen) : track->seen))
+    if (is_small_step(self, newest,
+                      track->old.first.came_at ? sk_min(track->old.first.time, track->seen) : track->seen))
         return false;
     // A single sample ahead is a stray, and shows no clock.
     if (!sk_rule_is_of_series(rule) && sk_series_count(self->how->series, track->seen + 1, newest) < 2) return false;
