@@ -2,12 +2,14 @@
 
 #include <math.h>
 #include <stdlib.h>
+#include "base/glob.h"
 #include "base/hash.h"
 #include "base/level.h"
 #include "base/numbers.h"
 #include "promql/request.h"
 #include "promql/syntax.h"
 #include "redis/keyspace/site_time.h"
+#include "site/rules/state/alarm.h"
 #include "site/rules/state/old_reading.h"
 #include "site/rules/state/outranked.h"
 #include "site/rules/state/progress.h"
@@ -22,6 +24,7 @@ enum { MINUTE_MS = 60 * 1000, WARNS_MS = 24 * 60 * MINUTE_MS };
 enum { BLIND_LOOK_MS = 5000 };      // neither the alarm nor the deletion of an old sample wakes an input
 enum { SMALL_STEP_MS = 30 * 1000 }; // time servers set clocks back by so much, which is worth no alarm
 #define FORECAST_MAX_MS ((uint64_t)31 * 24 * 60 * MINUTE_MS)
+#define READS_FORECAST  "reads a series as a forecast"
 // In samples. Without a window, a week of readings every five seconds fits.
 enum { WORK_MAX = 512 * 1024, WINDOW_WORK = 2 };
 
@@ -485,7 +488,8 @@ static clock_warning ask_of_step_back(rule_trial *self, bool is_inherited)
     begin_trial(self);
     if (!self->plain || !self->plain->window_ms) return warning;
     bool is_level = sk_rule_measure(self->plain) == SK_MEASURE_LEVEL;
-    if (!is_set_back && is_level && is_firing) return warning;
+    // A window that fires has told nothing yet if FOR is still waiting, and the step may have shortened the peak.
+    if (!is_set_back && is_level && is_firing && !(is_of_peak && self->plain->for_ms)) return warning;
 
     uint64_t mix_left = ask_of_mix(self, &track, is_of_peak ? 0 : left, is_inherited, &warning.blinds);
     if (mix_left) {
@@ -536,6 +540,9 @@ static bool may_read_clock_late(const rule_trial *self)
     uint64_t newest = self->how->series->newest.time;
     const sk_series_future *future = &input->memory.future;
     if (!future->may_be_clocks || !self->how->reach_ms || (future->is_clocks && self->how->reads_present)) return false;
+    // A tariff that is written again with the same values gains one sample at a time too, and its writer can do no better.
+    bool is_urgent = self->rule->severity == SK_SEVERITY_CRITICAL || sk_rule_stops_urgently(self->rule);
+    if (!is_urgent && sk_ends_on_grid(self->how->series)) return false;
     return sk_declared_hold_ms(self->how->series) && input->verdict.reason != SK_IS_AHEAD &&
            sk_site_time_is_sure(keyspace) && !sk_is_wrong_date(keyspace, newest);
 }
@@ -554,9 +561,9 @@ static clock_warning ask_of_forecast(const rule_trial *self)
                          "Otherwise set that clock, and delete the future samples of ";
     if (!input->warns_of_forecast) complaint = NULL;
     if (!complaint && may_read_clock_late(self))
-        complaint = "reads a series as a forecast, though it gains one sample at a time. If a sensor's clock is ahead, "
-                    "its readings count late, so set that clock. If it is a forecast, add several samples with each "
-                    "write. Check ";
+        complaint = READS_FORECAST
+            ", though it gains one sample at a time. If a sensor's clock is ahead, its readings "
+            "count late, so set that clock. If it is a forecast, add several new samples with each write. Check ";
     return (clock_warning){complaint, .next_ms = SK_RULE_NEVER};
 }
 
@@ -721,6 +728,21 @@ static sk_slice name_alarm(sk_look *look, const sk_watched_input *input)
     return sk_buffer_slice(&look->text);
 }
 
+// A new leader goes on with the doubt about a forecast. It has not seen how far ahead the newest sample was at its arrival.
+static void inherit_doubt(sk_look *look, const sk_rule *rule, sk_watched_input *input)
+{
+    sk_series_future *future = &input->memory.future;
+    if (input->wall_ms || !future->count || future->is_clocks) return;
+    sk_alarm alarm;
+    if (sk_alarm_get(look->hearing.own, rule->id, SK_ALARM_ABSENCE, name_alarm(look, input), &alarm) &&
+        (alarm.flags & SK_ALARM_ACTIVE) &&
+        sk_glob_match(sk_slice_text("* " READS_FORECAST "*"), sk_buffer_slice(&alarm.text), false)) {
+        future->may_be_clocks = true;
+        future->lead_ms = 0;
+    }
+    sk_alarm_deinit(&alarm);
+}
+
 // The alarm comes first, so that no device stops untold.
 static void follow_blindness(sk_look *look, const sk_watched_input *input, sk_slice subject, bool may_be_blind)
 {
@@ -739,6 +761,7 @@ uint64_t sk_look_at_passed_over(sk_look *look, const sk_rule *rule, sk_watched_i
     // A new leader goes on with the warning of a step back.
     bool is_inherited = !input->wall_ms && can_be_mixed(rule) &&
                         sk_rule_has_told_unknown(look->hearing.own, rule, name_alarm(look, input));
+    inherit_doubt(look, rule, input);
     if (may_tell && how->keyspace)
         warning = ask(&look->hearing, look->clock_ms, rule, input, how, subject.size, is_inherited);
     else input->upload = (sk_input_upload){0};

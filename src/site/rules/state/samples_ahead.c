@@ -7,7 +7,7 @@
 #include "site/series/state/value.h"
 
 enum { AHEAD_MS = SK_WINDOW_AHEAD_MS, NEAR_MS = SK_RULE_NEAR_MS };
-enum { SLOT_MS = 60 * 1000 };
+enum { SLOT_MS = 60 * 1000, GRID_MS = 5 * SLOT_MS };
 enum { TICK_MAX_MS = 6 * 60 * 1000 };        // samples that are further apart may well be a forecast's
 enum { FAR_AHEAD_MS = 24 * 60 * 60 * 1000 }; // more than a wrong time zone explains
 
@@ -21,6 +21,16 @@ bool sk_has_slots(const sk_series *series)
 {
     uint64_t newest = series->newest.time;
     return newest % SLOT_MS == 0 && sk_series_count(series, sk_minus(newest + 1, SLOT_MS), newest) == 1;
+}
+
+bool sk_ends_on_grid(const sk_series *series)
+{
+    sk_series_reader reader;
+    sk_sample before;
+    uint64_t newest = series->newest.time;
+    if (!newest || newest % GRID_MS) return false;
+    sk_series_reader_init(&reader, series);
+    return sk_series_last_until(&reader, newest - 1, &before) && before.time % GRID_MS == 0;
 }
 
 static uint64_t last_interval_ms(const sk_rule_input *input, sk_series_reader *reader)
@@ -55,16 +65,22 @@ static void note_newest(const sk_hearing *hearing, const sk_rule_input *input, s
     bool has_gap = after.time < newest && after.time - before.time > 2 * (newest - after.time);
     sk_sample first;
     bool is_single = sk_series_first_from(reader, future->newest, &first) && first.time + AHEAD_MS > newest;
-    // Only the rule's own space tells of the revisions by which a forecast shows.
+    bool is_early = future->lead_ms && lead_ms > future->lead_ms + slack_ms;
+    // Only the rule's own space tells of the revisions by which a forecast shows. A write that changes no value is not
+    // heard of, so on a grid one revision or batch stands for all later writes.
+    bool stays_revised = (future->is_revised || (future->newest && !is_single)) && sk_ends_on_grid(input->series);
     bool ticks = is_single && input->keyspace == hearing->own && !future->is_revised &&
-                 (future->may_be_clocks ? lead_ms <= future->lead_ms + slack_ms
-                                        : keeps_lead && after.time < newest && lead_ms > SK_RULE_AHEAD_MS);
+                 (future->may_be_clocks ? !is_early : keeps_lead && after.time < newest && lead_ms > SK_RULE_AHEAD_MS);
     bool goes_on = has_readings_ahead(input) && is_single;
     uint64_t present = goes_on ? (future->present ? future->present : future->newest - 1) : before.time;
     bool is_stray =
         (goes_on || (future->present && !future->lead_ms)) && lead_ms > future->lead_ms + input->lookback_ms;
     bool is_clocks = goes_on || (keeps_lead && (future->is_clocks || has_gap));
-    *future = (sk_series_future){newest + 1, lead_ms, .present = is_stray ? present : 0, .is_clocks = is_clocks,
+    *future = (sk_series_future){newest + 1,
+                                 lead_ms,
+                                 .present = is_stray ? present : 0,
+                                 .is_revised = stays_revised,
+                                 .is_clocks = is_clocks,
                                  .may_be_clocks = ticks && hearing->is_level_6};
 }
 

@@ -18,6 +18,7 @@ typedef struct sk_newest_standing {
 uint64_t sk_declared_hold_ms(const sk_series *series); // 0: none; SK_FOR_EVER: until it changes
 // Whether it ends on a whole minute, as prices and schedules do. Readings seldom do, unless they are much closer together.
 bool sk_has_slots(const sk_series *series);
+bool sk_ends_on_grid(const sk_series *series); // its last two samples lie on multiples of five minutes
 // Returns that sample's time, and updates the input's memory. `standing` begins zeroed.
 uint64_t sk_newest_that_counts(const sk_hearing *hearing, const sk_rule_input *input, sk_series_reader *reader,
                                sk_newest_standing *standing);
