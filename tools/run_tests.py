@@ -73,7 +73,9 @@ def python_test(name, kind, *targets, checked="debug"):
     marks = dict(re.findall(r"^# (all|alone|needs): (.*)", read(path), re.M))
     other_kind, *others = marks.get("needs", kind).split()
     needs = [(kind, target) for target in targets] + [(checked if other_kind == "checked" else other_kind, target) for target in others]
-    return Test(name, needs, [PYTHON, path], quick="all" not in marks, alone="alone" in marks)
+    # On a new machine that build gets only the time that the other tests leave.
+    limit_s = 2700 if "builds release" in marks.get("all", "") else 900
+    return Test(name, needs, [PYTHON, path], quick="all" not in marks, alone="alone" in marks, limit_s=limit_s)
 
 
 def names(pattern):
