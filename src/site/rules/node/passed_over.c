@@ -365,6 +365,8 @@ static bool may_hide_peak(rule_trial *self, const sk_rule_track *track)
     uint64_t first = track->old.first.came_at ? sk_min(track->old.first.time, place) : place;
     uint64_t open_ms = rule->window_ms + rule->late_ms + rule->for_ms;
     if (!blames_sensor(self) || is_small_step(self, left_at, first)) return false;
+    if (is_followed && left_at <= place)
+        return false; // the old samples have moved with the site's time, or are deleted
     if (place + sk_minus(self->clock_ms, track->written_at) > left_at + open_ms) return false; // it has fallen silent
     bool is_mixed = sk_rule_is_among_old(rule, track, &self->reader, &(sk_sample){0});
     // A clock in a gap may not reach the old samples for years, so there the step is news only for a while.
