@@ -59,6 +59,7 @@ static const sk_flag flags[] = {
     {"--unit", NULL, "TEXT", "set: such as kWh"},
     {"--title", NULL, "TEXT", "set: what legends call it"},
     {"--hold", NULL, "HOLD", "set: for how long a value holds: a time such as 15m, change, or auto"},
+    {"--forecast", NULL, "yes|no", "set: samples are dated ahead on purpose, and each counts from its time"},
     {"--valid", NULL, "LOW,HIGH", "set: other readings are the sensor's error codes"},
     {"--offset", NULL, "NUMBER", "set: is added to each reading, or to those since --from"},
     {"--scale", NULL, "NUMBER", "set: multiplies them first"},

@@ -14,7 +14,7 @@
 
 static const char *const flag_names[SK_DESCRIPTION_FIELDS] = {
     "--type",  "--unit", "--title",     "--hold",  "--valid",      "--offset", "--scale",
-    "--falls", "--most", "--exchanges", "--began", "--relabelled", "--deleted"};
+    "--falls", "--most", "--exchanges", "--began", "--relabelled", "--deleted", "--forecast"};
 
 static sk_description fields_of(const sk_resp_value *row)
 {

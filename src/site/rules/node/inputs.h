@@ -83,8 +83,8 @@ typedef struct sk_watched_input {
     bool is_stale;           // see state/stale.h
     bool is_outdated;        // see state/outdated.h
     bool warns_of_clock;     // see passed_over.h
-    bool warns_of_forecast;  // likewise
-    uint16_t mixed_minutes;  // likewise: for how much longer it warns of a step back
+    uint8_t ahead_warning;   // see samples_ahead_warning.h
+    uint16_t mixed_minutes;  // see passed_over.h: for how much longer it warns of a step back
     uint64_t stale_since_ms; // by the space's clock
     sk_input_zeros zeros;
     sk_input_upload upload;

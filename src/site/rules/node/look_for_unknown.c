@@ -234,14 +234,10 @@ static void inherit_stranding(const sk_look *look, const sk_rule *rule, sk_slice
 
 static bool tells_of_following(sk_look *look, const sk_rule *rule, sk_slice key)
 {
-    sk_alarm alarm;
-    sk_buffer_set(&look->text, sk_slice_text(SK_SUBJECT_CLOCK));
-    sk_buffer_append_slice(&look->text, key);
-    bool tells = sk_alarm_get(keyspace_of(look), rule->id, SK_ALARM_ABSENCE, sk_buffer_slice(&look->text), &alarm) &&
-                 (alarm.flags & SK_ALARM_ACTIVE) &&
-                 sk_glob_match(sk_slice_text("* " SK_FOLLOWS_CLOCK "*"), sk_buffer_slice(&alarm.text), false);
-    sk_alarm_deinit(&alarm);
-    return tells;
+    sk_value row;
+    return sk_rule_row_get(keyspace_of(look),
+                           SK_RULE_ROW(UNKNOWN, .id = rule->id, .name = sk_look_name_clock_alarm(look, key)), &row) &&
+           sk_glob_match(sk_slice_text("* " SK_FOLLOWS_CLOCK "*"), row.bytes, false);
 }
 
 // Nor can it tell a clock's readings from a forecast. They are readings if the last leader has followed them, or has

@@ -2,29 +2,25 @@
 
 #include <math.h>
 #include <stdlib.h>
-#include "base/glob.h"
 #include "base/hash.h"
 #include "base/level.h"
 #include "base/numbers.h"
 #include "promql/request.h"
 #include "promql/syntax.h"
 #include "redis/keyspace/site_time.h"
-#include "site/rules/state/alarm.h"
+#include "site/rules/node/samples_ahead_warning.h"
 #include "site/rules/state/old_reading.h"
 #include "site/rules/state/outranked.h"
 #include "site/rules/state/progress.h"
 #include "site/rules/state/readings.h"
-#include "site/rules/state/samples_ahead.h"
 #include "site/rules/state/stale.h"
-#include "site/rules/state/starts.h"
 #include "site/rules/state/stuck_clock.h"
 #include "site/rules/state/truth.h"
+#include "site/series/format/description.h"
 
 enum { MINUTE_MS = 60 * 1000, WARNS_MS = 24 * 60 * MINUTE_MS };
 enum { BLIND_LOOK_MS = 5000 };      // neither the alarm nor the deletion of an old sample wakes an input
 enum { SMALL_STEP_MS = 30 * 1000 }; // time servers set clocks back by so much, which is worth no alarm
-#define FORECAST_MAX_MS ((uint64_t)31 * 24 * 60 * MINUTE_MS)
-#define READS_FORECAST  "reads a series as a forecast"
 // In samples. Without a window, a week of readings every five seconds fits.
 enum { WORK_MAX = 512 * 1024, WINDOW_WORK = 2 };
 
@@ -511,64 +507,6 @@ static clock_warning ask_of_step_back(rule_trial *self, bool is_inherited)
     return warning;
 }
 
-// ---- Forecasts ----
-
-// A plain rule goes by a sample ahead only if it has followed that clock.
-static uint64_t time_gone_by(const rule_trial *self)
-{
-    sk_rule_track track;
-    if (!sk_rule_is_of_series(self->rule)) return self->input->verdict.holds ? self->input->verdict.reading.time : 0;
-    return self->rule->threshold && sk_rule_track_get(self->own, self->rule->id, self->input->key, &track) ? track.seen
-                                                                                                           : 0;
-}
-
-// A forecast that gains one sample with each write looks just like a clock that is ahead, and is followed as one.
-static bool may_go_by_forecast(const rule_trial *self)
-{
-    const sk_rule *rule = self->rule;
-    const sk_keyspace *keyspace = self->how->keyspace;
-    if (self->how->series->newest.time <= self->wall_ms || !sk_rule_keeps_truth(rule, SK_LEVEL_6)) return false;
-    uint64_t time = time_gone_by(self);
-    if (time <= self->wall_ms + SK_RULE_AHEAD_MS || time > self->wall_ms + FORECAST_MAX_MS) return false;
-    return sk_site_time_is_sure(keyspace) && !sk_is_wrong_date(keyspace, time) &&
-           (sk_start_waits(self->own, rule, true, UINT64_MAX) || sk_start_waits(self->own, rule, false, UINT64_MAX));
-}
-
-// The other way round, a query may take such a clock for a forecast. If it cannot see the series, another alarm says so.
-static bool may_read_clock_late(const rule_trial *self)
-{
-    const sk_watched_input *input = self->input;
-    const sk_keyspace *keyspace = self->how->keyspace;
-    uint64_t newest = self->how->series->newest.time;
-    const sk_series_future *future = &input->memory.future;
-    if (!future->may_be_clocks || !self->how->reach_ms || (future->is_clocks && self->how->reads_present)) return false;
-    // A tariff that is written again with the same values gains one sample at a time too, and its writer can do no better.
-    bool is_urgent = self->rule->severity == SK_SEVERITY_CRITICAL || sk_rule_stops_urgently(self->rule);
-    if (!is_urgent && sk_ends_on_grid(self->how->series)) return false;
-    return sk_declared_hold_ms(self->how->series) && input->verdict.reason != SK_IS_AHEAD &&
-           sk_site_time_is_sure(keyspace) && !sk_is_wrong_date(keyspace, newest);
-}
-
-// The warning lasts for as long as samples come ahead. Else that of a slow sensor would end and begin with each one.
-static clock_warning ask_of_forecast(const rule_trial *self)
-{
-    sk_watched_input *input = self->input;
-    uint64_t newest = self->how->series->newest.time;
-    bool is_followed = time_gone_by(self) >= newest || (input->memory.future.is_clocks && input->memory.future.count);
-    bool goes_on = input->warns_of_forecast && newest > input->memory.heard_ms + SK_RULE_NEAR_MS && is_followed;
-    input->warns_of_forecast = goes_on || may_go_by_forecast(self);
-    const char *complaint =
-        SK_FOLLOWS_CLOCK ", and switches by each sample at once. If it is a "
-                         "forecast, give it a hold, add several samples with each write and create the rule again. "
-                         "Otherwise set that clock, and delete the future samples of ";
-    if (!input->warns_of_forecast) complaint = NULL;
-    if (!complaint && may_read_clock_late(self))
-        complaint = READS_FORECAST
-            ", though it gains one sample at a time. If a sensor's clock is ahead, its readings "
-            "count late, so set that clock. If it is a forecast, add several new samples with each write. Check ";
-    return (clock_warning){complaint, .next_ms = SK_RULE_NEVER};
-}
-
 // ---- Uploads ----
 
 enum { BACKLOGS = SK_BACKLOG_BEHIND | SK_BACKLOG_IN_ORDER };
@@ -709,47 +647,31 @@ static clock_warning ask(const sk_hearing *hearing, uint64_t clock_ms, const sk_
     self.own = hearing->own;
     self.input = input;
     self.how = how;
-    clock_warning clock = is_needed ? ask_of_clock(&self) : (clock_warning){.next_ms = SK_RULE_NEVER};
+    bool has_clock = is_needed && !sk_description_is_forecast(how->series->description);
+    clock_warning clock = has_clock ? ask_of_clock(&self) : (clock_warning){.next_ms = SK_RULE_NEVER};
     clock_warning back = is_needed ? ask_of_step_back(&self, is_inherited) : clock;
     if (!clock.complaint) clock.complaint = back.complaint;
     clock.next_ms = sk_min(clock.next_ms, back.next_ms);
     clock.blinds |= back.blinds;
-    clock_warning upload = ask_of_upload(&self, hearing), forecast = ask_of_forecast(&self);
-    clock_warning first = is_needed && forecast.complaint ? forecast : clock.complaint ? clock : upload;
+    clock_warning upload = ask_of_upload(&self, hearing), first = clock.complaint ? clock : upload;
     first.next_ms = sk_min(clock.next_ms, upload.next_ms);
     first.work = self.work;
     first.blinds = clock.blinds;
     return first;
 }
 
-// Replaces the look's text.
-static sk_slice name_alarm(sk_look *look, const sk_watched_input *input)
+sk_slice sk_look_name_clock_alarm(sk_look *look, sk_slice key)
 {
     sk_buffer_set(&look->text, sk_slice_text(SK_SUBJECT_CLOCK));
-    sk_buffer_append_slice(&look->text, input->key);
+    sk_buffer_append_slice(&look->text, key);
     return sk_buffer_slice(&look->text);
-}
-
-// A new leader goes on with the doubt about a forecast. It has not seen how far ahead the newest sample was at its arrival.
-static void inherit_doubt(sk_look *look, const sk_rule *rule, sk_watched_input *input)
-{
-    sk_series_future *future = &input->memory.future;
-    if (input->wall_ms || !future->count || future->is_clocks) return;
-    sk_alarm alarm;
-    if (sk_alarm_get(look->hearing.own, rule->id, SK_ALARM_ABSENCE, name_alarm(look, input), &alarm) &&
-        (alarm.flags & SK_ALARM_ACTIVE) &&
-        sk_glob_match(sk_slice_text("* " READS_FORECAST "*"), sk_buffer_slice(&alarm.text), false)) {
-        future->may_be_clocks = true;
-        future->lead_ms = 0;
-    }
-    sk_alarm_deinit(&alarm);
 }
 
 // The alarm comes first, so that no device stops untold.
 static void follow_blindness(sk_look *look, const sk_watched_input *input, sk_slice subject, bool may_be_blind)
 {
     const sk_keyspace *own = look->hearing.own;
-    bool is_blind = may_be_blind && sk_rule_has_told_unknown(own, look->rule, name_alarm(look, input));
+    bool is_blind = may_be_blind && sk_rule_has_told_unknown(own, look->rule, sk_look_name_clock_alarm(look, input->key));
     if (look->is_survey && is_blind) sk_look_note_unseen(look, input, subject);
     if (!look->is_survey &&
         is_blind != sk_rule_row_exists(own, SK_RULE_ROW(UNSEEN, .id = look->rule->id, .name = subject)))
@@ -762,16 +684,18 @@ uint64_t sk_look_at_passed_over(sk_look *look, const sk_rule *rule, sk_watched_i
     clock_warning warning = {.next_ms = SK_RULE_NEVER};
     // A new leader goes on with the warning of a step back.
     bool is_inherited = !input->wall_ms && can_be_mixed(rule) &&
-                        sk_rule_has_told_unknown(look->hearing.own, rule, name_alarm(look, input));
-    inherit_doubt(look, rule, input);
+                        sk_rule_has_told_unknown(look->hearing.own, rule, sk_look_name_clock_alarm(look, input->key));
     if (may_tell && how->keyspace)
         warning = ask(&look->hearing, look->clock_ms, rule, input, how, subject.size, is_inherited);
     else input->upload = (sk_input_upload){0};
+    uint8_t ahead_before = input->ahead_warning;
+    const char *ahead = may_tell && subject.size ? sk_samples_ahead_warning(&look->hearing, rule, input, how) : NULL;
+    if (ahead) warning.complaint = ahead, warning.time = 0;
     look->work += warning.work;
     bool warns = warning.complaint;
     bool is_undecided = input->upload.kinds; // an earlier warning stays until the search has ended
     if ((warns || is_undecided) && look->is_survey) {
-        size_t size = name_alarm(look, input).size;
+        size_t size = sk_look_name_clock_alarm(look, input->key).size;
         if (warning.time) sk_buffer_append_text(&look->text, " around ");
         if (warning.time) sk_promql_append_date(&look->text, (int64_t)warning.time);
         sk_slice name = sk_slice_make(look->text.data, size);
@@ -786,7 +710,7 @@ uint64_t sk_look_at_passed_over(sk_look *look, const sk_rule *rule, sk_watched_i
         follow_blindness(look, input, subject, warning.blinds);
         warning.next_ms = sk_min(warning.next_ms, look->wall_ms + BLIND_LOOK_MS);
     }
-    if (is_undecided) sk_look_needs(look, SK_SURVEY_SOON);
+    if (is_undecided || (input->ahead_warning != ahead_before && !look->is_survey)) sk_look_needs(look, SK_SURVEY_SOON);
     if (warns != input->warns_of_clock && !look->is_survey) sk_look_needs(look, SK_SURVEY_NOW);
     input->warns_of_clock = warns;
     return warning.next_ms;

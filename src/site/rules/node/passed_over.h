@@ -8,8 +8,7 @@
 //
 // The first two also blind an urgent cut-out with a safe word, if they are beyond the limit. The last two must be dated
 // after the rule was given its limit. Their warning lasts a day.
-// The same alarm tells that a rule which starts or releases follows a clock that is ahead, which may be a forecast,
-// or that a query reads a forecast which may be such a clock.
+// The same alarm carries the warnings of samples_ahead_warning.h.
 //
 // Where one series can fire a query alone, its *stand-in* answers at once, and names the very series. That is the plain
 // rule that the query is to this input:
@@ -28,6 +27,7 @@
 // that is not needed, such as a flag behind `unless`. That has no alarm for its silence, and warns only of uploads.
 uint64_t sk_look_at_passed_over(sk_look *look, const sk_rule *rule, sk_watched_input *input, const sk_rule_input *how,
                                 bool may_tell, sk_slice subject);
+sk_slice sk_look_name_clock_alarm(sk_look *look, sk_slice key); // replaces the look's text
 
 enum { SK_BACKLOG_BEHIND = 64, SK_BACKLOG_IN_ORDER = 128 }; // as `passed_by`, for the period of a late run
 

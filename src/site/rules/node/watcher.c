@@ -252,8 +252,6 @@ static void wake_readers(sk_rule_watcher *self, const sk_space *space, const sk_
         if (!rule || input->space != space->id) continue;
         sk_series_future *future = &input->memory.future;
         if (news->kind == SK_SAMPLES_LATE && news->to >= future->from) future->late_time = news->to;
-        if (news->kind == SK_SAMPLES_CHANGED && news->to >= future->from && news->from + 1 < future->newest)
-            future->is_revised = true;
         if (is_polled(rule)) {
             uint64_t wall_ms = sk_space_clock_now(&space->clock) + (uint64_t)space->clock.offset.ms;
             if (news->kind != SK_SAMPLES_CHANGED) sk_stamping_hear(space, input, news->to);

@@ -6,6 +6,7 @@
 #include "redis/keyspace/site_time.h"
 #include "site/rules/state/delay.h"
 #include "site/rules/state/evidence.h"
+#include "site/rules/state/forecast.h"
 #include "site/rules/state/inherited.h"
 #include "site/rules/state/index.h"
 #include "site/rules/state/last_window.h"
@@ -21,7 +22,6 @@
 #include "site/rules/state/stale.h"
 #include "site/rules/state/truth.h"
 #include "site/rules/state/unknown.h"
-#include "site/series/format/description.h"
 #include "site/series/state/restamp.h"
 #include "site/series/state/stamps.h"
 #include "wire/codec.h"
@@ -292,16 +292,6 @@ static bool believes_old(const sk_rule_view *view, const sk_series_event *event,
     return steadiness == SK_STEADY || (is_beyond && (is_paced || is_followed));
 }
 
-// A forecast that is renewed each day keeps pace too. But it has a hold, and each renewal adds several samples. The lead of
-// a clock that is followed already may still grow.
-static bool renews_forecast(const sk_rule_view *view, const sk_series_event *event)
-{
-    uint64_t written = view->track->written;
-    sk_description description = sk_description_of(event->series->description);
-    return view->level >= SK_LEVEL_6 && !view->track->ahead && sk_description_hold_ms(&description) &&
-           event->to > written + SK_RULE_NEAR_MS && sk_series_count(event->series, written + 1, event->to) > 1;
-}
-
 // Samples that only waited for the leader's step, or a moment for their time, would now wait for the wrong time to come again.
 static void queue_unjudged(sk_rule_editor *editor, const sk_rule_view *view, const sk_series_event *event)
 {
@@ -342,15 +332,6 @@ static void queue_missed_end(sk_rule_editor *editor, const sk_rule_view *view, c
     if (last.time >= track->written && last.time + SK_RULE_NEAR_MS > event->from &&
         sk_rule_crosses(view, true, last.value))
         (void)enqueue(editor, view, event->key, (sk_rule_arrival){.sample = last, .after = track->seen});
-}
-
-static void set_back(const sk_rule_view *view, uint64_t time)
-{
-    sk_rule_track *track = view->track;
-    uint64_t end = sk_rule_first_end(view->rule, time);
-    track->flags |= SK_TRACK_SET_BACK;
-    track->seen = time ? time - 1 : 0;
-    if (view->rule->window_ms && end < track->next) track->next = end;
 }
 
 // A delayed reading may be the present one, though the rule has followed a clock into the future. Its windows begin again
@@ -421,8 +402,9 @@ static bool follow_clock(sk_rule_editor *editor, const sk_rule_view *view, const
     bool is_present =
         time <= wall_ms + SK_RULE_NEAR_MS && wall_ms <= time + SK_RULE_NEAR_MS &&
         !(device && (sk_device_clock_awaits_later(device, time) || (is_old && sk_device_clock_ends_nothing(device))));
-    bool is_ahead = time > sk_rule_series_now(view) + SK_RULE_NEAR_MS;
-    bool follows = is_ahead && ((paced && !renews_forecast(view, event)) ||
+    bool is_forecast = sk_forecast_stops_following(view, event, wall_ms);
+    bool is_ahead = !is_forecast && time > sk_rule_series_now(view) + SK_RULE_NEAR_MS;
+    bool follows = is_ahead && ((paced && !sk_may_renew_forecast(view, event)) ||
                                 (single && (time > wall_ms + 31 * DAY_MS || follows_wrong_date(view, event))));
     if (time < track->seen && (time < reached(view) || track->seen > wall_ms + SK_RULE_NEAR_MS)) {
         bool in_1970 = single && time < 365 * DAY_MS && track->seen > 10 * 365 * DAY_MS;
@@ -431,7 +413,7 @@ static bool follow_clock(sk_rule_editor *editor, const sk_rule_view *view, const
         bool goes_back = follows || goes_back_for_delayed(editor, view, event);
         if (goes_back) queue_open_window(editor, view, event->key);
         if (follows) queue_missed_end(editor, view, event);
-        if (goes_back) set_back(view, event->from);
+        if (goes_back) sk_rule_set_back(view, event->from);
         is_believed |= goes_back;
         if (follows && !holds_alarm(track) && starts(view)) track->flags |= SK_TRACK_DOUBTED;
     } else if (track->flags & SK_TRACK_SET_BACK) {
@@ -467,7 +449,7 @@ bool sk_rule_follow_settling(sk_rule_editor *editor, sk_slice key, const sk_rule
     track->ahead = sk_device_clock_lead(&device);
     sk_sample present;
     if (device.present < track->seen && sk_series_last_until(view->reader, device.present, &present)) {
-        set_back(view, device.present);
+        sk_rule_set_back(view, device.present);
         track->seen = device.present;
         if (!view->rule->window_ms && view->rule->threshold)
             (void)enqueue(editor, view, key, (sk_rule_arrival){.sample = present, .after = before.seen});

@@ -6,6 +6,7 @@
 #include "promql/labels.h"
 #include "site/rules/state/alarm.h"
 #include "site/rules/state/share.h"
+#include "site/rules/state/unknown.h"
 #include "wire/codec.h"
 
 enum { HAS_ENDED, HOLDS, IS_DROPPED, HAS_TIME = 4, CAUSE_SHIFT = 3, CAUSE_BITS = 7, IS_LATE = 64, IS_EDITED = 128 };
@@ -77,8 +78,9 @@ void sk_findings_refresh(sk_findings *findings, const sk_keyspace *keyspace, con
 {
     sk_rule_row row = row_of(findings, finding->kind, finding->name);
     sk_value stored;
+    bool informs_leader = sk_text_begins(finding->name, sk_slice_text(SK_SUBJECT_CLOCK)); // see SK_FOLLOWS_CLOCK
     if (sk_rule_row_get(keyspace, &row, &stored) && differs(&stored, finding) &&
-        has_event_soon(findings, keyspace, finding))
+        (informs_leader || has_event_soon(findings, keyspace, finding)))
         sk_findings_change(findings, finding);
 }
 

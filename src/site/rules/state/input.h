@@ -17,9 +17,7 @@ typedef struct sk_series_future {
     uint64_t late_time;   // of the last sample that the journal has called late
     uint64_t present;     // the time of a present reading that has come after the newest sample; 0: none has
     uint32_t late_lead_s; // how far ahead the last late sample since the newest was at its arrival; 0: none was
-    bool is_revised;      // since the newest came, another one that lies ahead has been added or changed
     bool is_clocks;       // the samples ahead are readings, by a clock that is or was ahead of the site's
-    bool may_be_clocks;   // they are read as a forecast, but come as a clock's would
     bool is_inherited;    // an earlier leader has found a clock, and the newest may not have been the last to come
 } sk_series_future;
 

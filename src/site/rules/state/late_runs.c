@@ -5,6 +5,7 @@
 #include "redis/keyspace/site_time.h"
 #include "site/rules/state/outranked.h"
 #include "site/rules/state/track.h"
+#include "site/series/format/description.h"
 #include "wire/codec.h"
 
 enum { RUN_SIZE_MAX = 4 * SK_VARINT_SIZE_MAX + 1 };
@@ -157,7 +158,7 @@ static void follow_clock(sk_late_runs *runs, const sk_series_event *event, uint6
 {
     sk_device_clock *clock = &runs->clock;
     uint64_t wall_ms = event->wall_ms, now_ms = wall_ms + sk_device_clock_lead(clock);
-    if (event->has_arrival_times) {
+    if (event->has_arrival_times || sk_description_is_forecast(event->series->description)) {
         *clock = (sk_device_clock){0};
         return;
     }

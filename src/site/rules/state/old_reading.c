@@ -47,6 +47,7 @@ static bool is_forecast(const sk_series *series, sk_sample last, sk_sample next)
 {
     sk_description description = sk_description_of(series->description);
     uint64_t step_ms = next.time - last.time;
+    if (sk_description_is_forecast(series->description)) return true;
     return (uint64_t)sk_description_hold_ms(&description) >= step_ms || series->newest.time - next.time > step_ms / 2;
 }
 

@@ -4,6 +4,7 @@
 #include "base/numbers.h"
 #include "redis/keyspace/site_time.h"
 #include "site/rules/state/stale.h"
+#include "site/series/format/description.h"
 #include "site/series/state/stamps.h"
 #include "wire/codec.h"
 
@@ -47,7 +48,7 @@ static bool comes_after_stray(const sk_keyspace *keyspace, const sk_series_event
 void sk_outranked_note(sk_rule_editor *editor, const sk_series_event *late, const sk_device_clock *clock)
 {
     uint64_t time = late->to, newest = late->series->newest.time;
-    if (late->level < SK_LEVEL_6) return;
+    if (late->level < SK_LEVEL_6 || sk_description_is_forecast(late->series->description)) return;
     const sk_keyspace *keyspace = editor->keyspace;
     uint64_t now_ms = sk_device_clock_now(clock, sk_present_for(time, late->wall_ms, keyspace->lead_ms));
     uint64_t near_ms = now_ms + SK_STAMP_AHEAD_MS;

@@ -7,7 +7,7 @@
 #include "site/series/state/value.h"
 
 enum { AHEAD_MS = SK_WINDOW_AHEAD_MS, NEAR_MS = SK_RULE_NEAR_MS };
-enum { SLOT_MS = 60 * 1000, GRID_MS = 5 * SLOT_MS };
+enum { SLOT_MS = 60 * 1000 };
 enum { TICK_MAX_MS = 6 * 60 * 1000 };        // samples that are further apart may well be a forecast's
 enum { FAR_AHEAD_MS = 24 * 60 * 60 * 1000 }; // more than a wrong time zone explains
 
@@ -21,16 +21,6 @@ bool sk_has_slots(const sk_series *series)
 {
     uint64_t newest = series->newest.time;
     return newest % SLOT_MS == 0 && sk_series_count(series, sk_minus(newest + 1, SLOT_MS), newest) == 1;
-}
-
-bool sk_ends_on_grid(const sk_series *series)
-{
-    sk_series_reader reader;
-    sk_sample before;
-    uint64_t newest = series->newest.time;
-    if (!newest || newest % GRID_MS) return false;
-    sk_series_reader_init(&reader, series);
-    return sk_series_last_until(&reader, newest - 1, &before) && before.time % GRID_MS == 0;
 }
 
 static uint64_t last_interval_ms(const sk_rule_input *input, sk_series_reader *reader)
@@ -52,9 +42,8 @@ static bool has_readings_ahead(const sk_rule_input *input)
            (falls_silent || future->lead_ms <= input->lookback_ms);
 }
 
-// A forecast goes on from the present. A clock that is ahead has left a gap, and then keeps its lead. Once the gap has
-// passed, only batches and revisions tell the two apart. A sample that leaps far beyond a known lead is a stray, and the
-// present value stays.
+// A forecast goes on from the present. A clock that is ahead has left a gap, and then keeps its lead. A sample that
+// leaps far beyond a known lead is a stray, and the present value stays.
 static void note_newest(const sk_hearing *hearing, const sk_rule_input *input, sk_series_reader *reader,
                         sk_sample before, sk_sample after)
 {
@@ -65,23 +54,12 @@ static void note_newest(const sk_hearing *hearing, const sk_rule_input *input, s
     bool has_gap = after.time < newest && after.time - before.time > 2 * (newest - after.time);
     sk_sample first;
     bool is_single = sk_series_first_from(reader, future->newest, &first) && first.time + AHEAD_MS > newest;
-    bool is_early = future->lead_ms && lead_ms > future->lead_ms + slack_ms;
-    // Only the rule's own space tells of the revisions by which a forecast shows. A write that changes no value is not
-    // heard of, so on a grid one revision or batch stands for all later writes.
-    bool stays_revised = (future->is_revised || (future->newest && !is_single)) && sk_ends_on_grid(input->series);
-    bool ticks = is_single && input->keyspace == hearing->own && !future->is_revised &&
-                 (future->may_be_clocks ? !is_early : keeps_lead && after.time < newest && lead_ms > SK_RULE_AHEAD_MS);
     bool goes_on = has_readings_ahead(input) && is_single;
     uint64_t present = goes_on ? (future->present ? future->present : future->newest - 1) : before.time;
     bool is_stray =
         (goes_on || (future->present && !future->lead_ms)) && lead_ms > future->lead_ms + input->lookback_ms;
     bool is_clocks = goes_on || (keeps_lead && (future->is_clocks || has_gap));
-    *future = (sk_series_future){newest + 1,
-                                 lead_ms,
-                                 .present = is_stray ? present : 0,
-                                 .is_revised = stays_revised,
-                                 .is_clocks = is_clocks,
-                                 .may_be_clocks = ticks && hearing->is_level_6};
+    *future = (sk_series_future){newest + 1, lead_ms, .present = is_stray ? present : 0, .is_clocks = is_clocks};
 }
 
 // The newest sample is the same as at the last look. Others may have come since, which lie before it.
@@ -167,6 +145,17 @@ static void note_end_of_forecast(const sk_hearing *hearing, const sk_rule_input 
         memory->heard_ms = sk_min(newest, hearing->now_ms);
 }
 
+// Each sample of a declared forecast counts from its time. False: the first one is still to come.
+static bool read_forecast(const sk_hearing *hearing, const sk_rule_input *input, sk_series_reader *reader,
+                          sk_sample *present)
+{
+    sk_series_memory *memory = input->memory;
+    memory->future = (sk_series_future){.newest = input->series->newest.time + 1};
+    if (!sk_series_last_until(reader, hearing->now_ms + NEAR_MS, present)) return false;
+    memory->heard_ms = sk_rule_later(memory->heard_ms, sk_min(present->time, hearing->now_ms));
+    return true;
+}
+
 // The last sample to have arrived counts, however far others lie in the future. But a forecast is read by its times, one
 // stray sample disturbs no query, and a window cannot follow a clock that is ahead.
 uint64_t sk_newest_that_counts(const sk_hearing *hearing, const sk_rule_input *input, sk_series_reader *reader,
@@ -177,6 +166,13 @@ uint64_t sk_newest_that_counts(const sk_hearing *hearing, const sk_rule_input *i
     bool is_same = future->newest == newest + 1;
     standing->is_by_arrival = input->present_time;
     if (input->present_time) return input->present_time == newest ? newest : note_outranking(hearing, input);
+    sk_sample present;
+    bool came_early = newest > sk_min(input->memory->heard_ms, now_ms) + NEAR_MS;
+    if (came_early && sk_description_is_forecast(input->series->description)) {
+        if (read_forecast(hearing, input, reader, &present)) return present.time;
+        standing->is_ahead = input->reach_ms;
+        return newest;
+    }
     if (is_same) note_end_of_forecast(hearing, input, reader);
     if (newest <= near_ms && !(is_same && future->present && (!future->lead_ms || future->is_clocks))) {
         // What has been the present value stays so, though the site's time has gone back.

@@ -1,5 +1,6 @@
 // Which sample of a series counts as its last while some lie in the future. They may be a forecast, a stray, or readings
-// by a clock that is or was ahead. Times do not show which, so the leader watches how they come (sk_series_future).
+// by a clock that is or was ahead. Times do not show which. So unless the series is declared a forecast, the leader watches
+// how they come (sk_series_future), and the rule says what it takes them for (node/samples_ahead_warning.h).
 #ifndef SK_SITE_RULES_STATE_SAMPLES_AHEAD_H
 #define SK_SITE_RULES_STATE_SAMPLES_AHEAD_H
 
@@ -18,7 +19,6 @@ typedef struct sk_newest_standing {
 uint64_t sk_declared_hold_ms(const sk_series *series); // 0: none; SK_FOR_EVER: until it changes
 // Whether it ends on a whole minute, as prices and schedules do. Readings seldom do, unless they are much closer together.
 bool sk_has_slots(const sk_series *series);
-bool sk_ends_on_grid(const sk_series *series); // its last two samples lie on multiples of five minutes
 // Returns that sample's time, and updates the input's memory. `standing` begins zeroed.
 uint64_t sk_newest_that_counts(const sk_hearing *hearing, const sk_rule_input *input, sk_series_reader *reader,
                                sk_newest_standing *standing);

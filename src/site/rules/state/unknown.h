@@ -29,7 +29,8 @@
 #define SK_SUBJECT_RETENTION sk_slice_text("(retention)")
 #define SK_SUBJECT_UNHEARD   sk_slice_text("(unheard)") // the unheard devices that have no room for an alarm
 
-#define SK_FOLLOWS_CLOCK "follows a series as a clock that is ahead" // one complaint of SK_SUBJECT_CLOCK begins so
+// One complaint of SK_SUBJECT_CLOCK begins so. A new leader learns from it which clocks the last one has followed.
+#define SK_FOLLOWS_CLOCK "follows a series as a clock that is ahead"
 
 static inline bool sk_subject_is_remark(sk_slice subject)
 {

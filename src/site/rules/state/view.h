@@ -20,4 +20,14 @@ static inline uint64_t sk_rule_series_now(const sk_rule_view *view)
     return view->wall_ms + view->track->ahead;
 }
 
+// The rule judges the samples from this time on again.
+static inline void sk_rule_set_back(const sk_rule_view *view, uint64_t time)
+{
+    sk_rule_track *track = view->track;
+    uint64_t end = sk_rule_first_end(view->rule, time);
+    track->flags |= SK_TRACK_SET_BACK;
+    track->seen = time ? time - 1 : 0;
+    if (view->rule->window_ms && end < track->next) track->next = end;
+}
+
 #endif

@@ -77,6 +77,11 @@ static bool is_time(sk_slice text)
     return sk_number_parse(text, &ms) && ms >= 0;
 }
 
+static bool is_yes_or_no(sk_slice text)
+{
+    return sk_slice_equal_nocase(text, "yes") || sk_slice_equal_nocase(text, "no");
+}
+
 static const struct {
     const char *name;
     bool (*accepts)(sk_slice text);
@@ -103,6 +108,7 @@ static const struct {
     [SK_FIELD_RELABELLED] = {"relabelled", is_time, "ERR TSDB: a change of unit is milliseconds since 1970, or 0"},
     [SK_FIELD_DELETED] = {"deleted", sk_deleted_periods_are_valid,
                           "ERR TSDB: deleted is 0, ignore, or up to 16 of FROM-TO with commas, the earliest first"},
+    [SK_FIELD_FORECAST] = {"forecast", is_yes_or_no, "ERR TSDB: forecast is yes or no"},
 };
 
 const char *sk_description_field_name(enum sk_description_field field)
@@ -154,6 +160,12 @@ int64_t sk_description_relabelled(const sk_description *description)
     int64_t ms;
     sk_slice text = sk_description_get(description, SK_FIELD_RELABELLED);
     return text.size && sk_number_parse(text, &ms) ? ms : 0;
+}
+
+bool sk_description_is_forecast(sk_slice stored)
+{
+    sk_description description = sk_description_of(stored);
+    return sk_slice_equal_nocase(sk_description_get(&description, SK_FIELD_FORECAST), "yes");
 }
 
 // It decides outcomes. Case counts only where it tells milli from mega.

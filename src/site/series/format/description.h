@@ -29,6 +29,7 @@ enum sk_description_field {
     SK_FIELD_BEGAN,      // it has had samples since this time, so a later first one follows a gap
     SK_FIELD_RELABELLED, // its readings before this time were written in another unit
     SK_FIELD_DELETED,    // see deleted_periods.h
+    SK_FIELD_FORECAST,   // its writer dates samples ahead on purpose, as in a tariff or a schedule
     SK_DESCRIPTION_FIELDS
 };
 // Those of level 5. Links, entities and Modbus maps give them, uplinks pass them on, and replies always have them.
@@ -75,6 +76,7 @@ enum sk_quantity sk_description_type(const sk_description *description);
 int64_t sk_description_hold_ms(const sk_description *description);
 int64_t sk_description_began(const sk_description *description);      // INT64_MAX: not given
 int64_t sk_description_relabelled(const sk_description *description); // 0: not given
+bool sk_description_is_forecast(sk_slice stored);
 // The same for the spellings of one unit, such as m3 and m³. 0: the text names none.
 uint32_t sk_description_unit_code(sk_slice unit);
 

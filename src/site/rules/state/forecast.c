@@ -1,0 +1,27 @@
+#include "site/rules/state/forecast.h"
+
+#include "base/level.h"
+#include "base/numbers.h"
+#include "site/rules/state/device_clock.h"
+#include "site/rules/state/track.h"
+#include "site/series/format/description.h"
+
+bool sk_forecast_stops_following(const sk_rule_view *view, const sk_series_event *event, uint64_t wall_ms)
+{
+    sk_rule_track *track = view->track;
+    bool is_ahead = track->ahead || event->to > wall_ms;
+    if (!is_ahead || !sk_description_is_forecast(event->series->description)) return false;
+    sk_sample present;
+    if (track->ahead && track->seen > wall_ms)
+        sk_rule_set_back(view, sk_series_last_until(view->reader, wall_ms, &present) ? present.time : wall_ms);
+    track->ahead = 0;
+    return true;
+}
+
+bool sk_may_renew_forecast(const sk_rule_view *view, const sk_series_event *event)
+{
+    uint64_t written = view->track->written;
+    sk_description description = sk_description_of(event->series->description);
+    return view->level >= SK_LEVEL_6 && !view->track->ahead && sk_description_hold_ms(&description) &&
+           event->to > written + SK_RULE_NEAR_MS && sk_series_count(event->series, written + 1, event->to) > 1;
+}

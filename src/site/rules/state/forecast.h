@@ -1,0 +1,14 @@
+// When a plain rule does not take writes that lie ahead for a clock's. These decide outcomes.
+#ifndef SK_SITE_RULES_STATE_FORECAST_H
+#define SK_SITE_RULES_STATE_FORECAST_H
+
+#include "site/rules/state/view.h"
+#include "site/series/state/events.h"
+
+// Whether the write is to a declared forecast. A rule that has followed the series as a clock goes back to the present.
+bool sk_forecast_stops_following(const sk_rule_view *view, const sk_series_event *event, uint64_t wall_ms);
+// A forecast that nobody has declared keeps pace too, if it is renewed each day. But it has a hold, and each renewal adds
+// several samples. The lead of a clock that is followed already may still grow.
+bool sk_may_renew_forecast(const sk_rule_view *view, const sk_series_event *event);
+
+#endif
