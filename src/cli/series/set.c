@@ -13,7 +13,7 @@
 #include "site/series/format/description_pattern.h"
 
 static const char *const flag_names[SK_DESCRIPTION_FIELDS] = {
-    "--type",  "--unit", "--title",     "--hold",  "--valid",      "--offset", "--scale",
+    "--type",  "--unit", "--title",     "--hold",  "--valid",      "--offset",  "--scale",
     "--falls", "--most", "--exchanges", "--began", "--relabelled", "--deleted", "--forecast"};
 
 static sk_description fields_of(const sk_resp_value *row)

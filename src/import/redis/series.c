@@ -3,6 +3,7 @@
 #include <inttypes.h>
 
 #include "base/hash.h"
+#include "base/level.h"
 #include "base/words.h"
 #include "import/redis/input.h"
 #include "kit/errors.h"
@@ -377,7 +378,10 @@ static bool describe(series_transfer *job, sk_slice stored)
     sk_buffer_deinit(&batch);
     const sk_resp_value *reply = sk_server_reply(job->skein);
     if (sk_reply_failed_with(reply, SK_ERROR_OF_SERIES))
-        sk_key_batch_fail(job->batch, job->key, "its description needs level 5, to which NODE LEVEL RAISE goes");
+        sk_key_batch_fail(job->batch, job->key,
+                          sk_description_level(stored) > SK_LEVEL_5
+                              ? "its description needs level 6, to which NODE LEVEL RAISE goes"
+                              : "its description needs level 5, to which NODE LEVEL RAISE goes");
     else if (reply->type == SK_RESP_FAILURE) sk_key_batch_fail(job->batch, job->key, job->skein->problem);
     else if (reply->count > 1)
         sk_key_batch_fail(job->batch, job->key, "its words were refused: they need a raft space");

@@ -99,7 +99,7 @@ static int64_t choose(sk_tz_times times, int64_t arrival_ms, sk_link_present pre
     bool is_early = arrival_ms < times.early_ms + half_ms;
     out->is_guess = present.is_guess || arrival_ms < times.early_ms - half_ms || arrival_ms > times.late_ms + half_ms;
     if (present.now_ms && (out->is_guess || !is_early)) {
-        int32_t length_ms = (int32_t)(times.late_ms - times.early_ms);
+        int64_t length_ms = times.late_ms - times.early_ms;
         out->twin = (sk_batch_twin){is_early ? length_ms : -length_ms, .is_live = !out->is_guess};
     }
     if (out->is_guess)
@@ -137,7 +137,15 @@ sk_payload_time sk_payload_time_of(const sk_readings_link *link, sk_slice text, 
         else time.reason = "its time names no zone and was taken for UTC: give the link a ZONE";
     }
     const char *reason = check_ahead(ms, arrival_ms, link->present);
-    if (reason) return unknown(SK_LINK_UNTIMED, reason);
-    time.ms = (uint64_t)ms;
+    if (!reason) {
+        time.ms = (uint64_t)ms;
+        return time;
+    }
+    // Only the series knows whether it is a forecast.
+    time = unknown(SK_LINK_UNTIMED, reason);
+    if (link->present.now_ms && ms - (int64_t)arrival_ms <= SK_TWIN_MAX_MS) {
+        time.twin.other_ms = ms - (int64_t)arrival_ms;
+        time.reason = "its time is more than two days ahead, which only a declared forecast takes";
+    }
     return time;
 }

@@ -671,7 +671,8 @@ sk_slice sk_look_name_clock_alarm(sk_look *look, sk_slice key)
 static void follow_blindness(sk_look *look, const sk_watched_input *input, sk_slice subject, bool may_be_blind)
 {
     const sk_keyspace *own = look->hearing.own;
-    bool is_blind = may_be_blind && sk_rule_has_told_unknown(own, look->rule, sk_look_name_clock_alarm(look, input->key));
+    bool is_blind =
+        may_be_blind && sk_rule_has_told_unknown(own, look->rule, sk_look_name_clock_alarm(look, input->key));
     if (look->is_survey && is_blind) sk_look_note_unseen(look, input, subject);
     if (!look->is_survey &&
         is_blind != sk_rule_row_exists(own, SK_RULE_ROW(UNSEEN, .id = look->rule->id, .name = subject)))

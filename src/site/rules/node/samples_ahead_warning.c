@@ -5,22 +5,27 @@
 #include "site/rules/state/device_clock.h"
 #include "site/rules/state/samples_ahead.h"
 #include "site/rules/state/starts.h"
+#include "site/rules/state/stuck_clock.h"
 #include "site/rules/state/track.h"
 #include "site/rules/state/truth.h"
 #include "site/series/format/description.h"
 
-enum { NO_WARNING, FOLLOWS, WAITS };                          // in sk_watched_input.ahead_warning
+enum { NO_WARNING, FOLLOWS, WAITS };                         // in sk_watched_input.ahead_warning
 #define FORECAST_MAX_MS ((uint64_t)31 * 24 * 60 * 60 * 1000) // what lies further ahead is a wrong date
-#define HOW_TO_DECLARE                                                                                                 \
-    "If it is a forecast or a schedule, say so with skein series set --forecast yes. Otherwise set the sensor's "      \
+#define HOW_TO_DECLARE                                                                                            \
+    "If it is a forecast or a schedule, say so with skein series set --forecast yes. Otherwise set the sensor's " \
     "clock, and delete the future samples of "
 
 // A plain rule goes by a sample ahead only if it has followed that clock.
-static uint64_t time_gone_by(const sk_hearing *hearing, const sk_rule *rule, const sk_watched_input *input)
+static uint64_t time_gone_by(const sk_hearing *hearing, const sk_rule *rule, const sk_watched_input *input,
+                             uint64_t newest)
 {
     sk_rule_track track;
     if (!sk_rule_is_of_series(rule)) return input->verdict.holds ? input->verdict.reading.time : 0;
-    return sk_rule_track_get(hearing->own, rule->id, input->key, &track) ? track.seen : 0;
+    if (!sk_rule_track_get(hearing->own, rule->id, input->key, &track)) return 0;
+    // A sample that is a moment ahead of that clock too is about to have its turn.
+    bool is_next = track.ahead && newest <= hearing->now_ms + track.ahead + SK_RULE_NEAR_MS;
+    return is_next ? sk_rule_later(track.seen, newest) : track.seen;
 }
 
 static bool is_well_ahead(const sk_hearing *hearing, const sk_rule_input *how, uint64_t time)
@@ -38,20 +43,22 @@ static bool may_start_early(const sk_hearing *hearing, const sk_rule *rule, cons
             sk_start_waits(hearing->own, rule, false, UINT64_MAX));
 }
 
-// Without a hold no series passes for a forecast. Nor does a lone sample beyond the hold, since the series falls silent
-// first. If the value holds until it changes, a lone one is left to state/stuck_clock.h.
+// Whether the rule is waiting for a sample that may be the present reading.
 static bool may_judge_late(const sk_hearing *hearing, const sk_watched_input *input, const sk_rule_input *how)
 {
-    uint64_t hold_ms = sk_declared_hold_ms(how->series), near_ms = hearing->now_ms + SK_RULE_NEAR_MS;
-    bool is_outranked = how->present_time || input->memory.future.present;
-    if (!hold_ms || is_outranked || input->verdict.reason == SK_IS_AHEAD) return false;
+    // Samples that a present reading or a null has come after are old ones, which passed_over.h asks about.
+    if (how->present_time || input->memory.future.present || input->verdict.reason == SK_IS_INVALID) return false;
     sk_series_reader reader;
-    sk_sample last, before;
+    sk_sample last;
     sk_series_reader_init(&reader, how->series);
     if (!sk_series_last_until(&reader, hearing->now_ms + FORECAST_MAX_MS, &last) ||
-        !is_well_ahead(hearing, how, last.time) || !sk_series_last_until(&reader, last.time - 1, &before))
+        !is_well_ahead(hearing, how, last.time))
         return false;
-    return before.time > near_ms || (hold_ms < SK_FOR_EVER && last.time - before.time <= hold_ms);
+    if (input->ahead_warning == WAITS || sk_series_count(how->series, hearing->now_ms + SK_RULE_NEAR_MS, last.time) > 1)
+        return true;
+    // Of a value that holds until it changes, passed_over.h weighs a single one, but not in a mergeable space.
+    return !how->keyspace || (sk_declared_hold_ms(how->series) != SK_FOR_EVER &&
+                              !sk_stuck_clock_of(how->keyspace, how->key, how->series).is_stray);
 }
 
 static uint8_t choose(const sk_hearing *hearing, const sk_rule *rule, const sk_watched_input *input,
@@ -63,16 +70,19 @@ static uint8_t choose(const sk_hearing *hearing, const sk_rule *rule, const sk_w
     bool comes_ahead = newest > memory->heard_ms + SK_RULE_NEAR_MS;
     if (!hearing->is_level_6 || (newest <= hearing->now_ms && !(input->ahead_warning && comes_ahead)))
         return NO_WARNING;
-    uint64_t time = time_gone_by(hearing, rule, input);
+    uint64_t time = time_gone_by(hearing, rule, input, newest);
     // A plain rule that has followed a forecast does so until the next write.
     if (sk_description_is_forecast(how->series->description))
         return may_start_early(hearing, rule, how, time) ? FOLLOWS : NO_WARNING;
     if (newest <= hearing->now_ms + SK_RULE_NEAR_MS) return comes_ahead ? input->ahead_warning : NO_WARNING;
     bool follows = time >= newest || (memory->future.is_clocks && memory->future.count && how->reads_present);
+    if (memory->future.has_lost_track) return input->ahead_warning ? input->ahead_warning : WAITS;
     if (may_start_early(hearing, rule, how, time) || (follows && input->ahead_warning == FOLLOWS)) return FOLLOWS;
     if (follows) return NO_WARNING;
-    bool goes_on = input->ahead_warning == WAITS && newest <= hearing->now_ms + SK_RULE_AHEAD_MS;
-    return goes_on || may_judge_late(hearing, input, how) ? WAITS : NO_WARNING;
+    // No warning begins beside the alarm of a series that is unknown, and none ends for it.
+    bool is_known = input->verdict.knowledge == SK_KNOWN;
+    if (input->ahead_warning != WAITS) return is_known && may_judge_late(hearing, input, how) ? WAITS : NO_WARNING;
+    return newest <= hearing->now_ms + SK_RULE_AHEAD_MS || may_judge_late(hearing, input, how) ? WAITS : NO_WARNING;
 }
 
 const char *sk_samples_ahead_warning(const sk_hearing *hearing, const sk_rule *rule, sk_watched_input *input,
@@ -82,6 +92,7 @@ const char *sk_samples_ahead_warning(const sk_hearing *hearing, const sk_rule *r
     if (input->ahead_warning == FOLLOWS)
         return SK_FOLLOWS_CLOCK ", and switches by each sample at once. " HOW_TO_DECLARE;
     if (input->ahead_warning == WAITS)
-        return "cannot tell a forecast from a clock that is ahead, so it may act too late or too early. " HOW_TO_DECLARE;
+        return "cannot tell a forecast from a clock that is ahead, so it may act too late or too "
+               "early. " HOW_TO_DECLARE;
     return NULL;
 }

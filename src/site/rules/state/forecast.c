@@ -6,6 +6,11 @@
 #include "site/rules/state/track.h"
 #include "site/series/format/description.h"
 
+void sk_forecast_declare(sk_keyspace *keyspace, sk_slice key)
+{
+    sk_rule_row_discard(&(sk_rule_editor){.keyspace = keyspace}, SK_RULE_ROW(OUTRANKED, .name = key));
+}
+
 bool sk_forecast_stops_following(const sk_rule_view *view, const sk_series_event *event, uint64_t wall_ms)
 {
     sk_rule_track *track = view->track;

@@ -18,6 +18,7 @@ typedef struct sk_series_future {
     uint64_t present;     // the time of a present reading that has come after the newest sample; 0: none has
     uint32_t late_lead_s; // how far ahead the last late sample since the newest was at its arrival; 0: none was
     bool is_clocks;       // the samples ahead are readings, by a clock that is or was ahead of the site's
+    bool has_lost_track;  // of such a clock: its last reading lies somewhere before the newest sample
     bool is_inherited;    // an earlier leader has found a clock, and the newest may not have been the last to come
 } sk_series_future;
 

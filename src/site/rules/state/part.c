@@ -9,6 +9,7 @@
 #include "site/rules/state/alarm_times.h"
 #include "site/rules/state/arrivals.h"
 #include "site/rules/state/evidence.h"
+#include "site/rules/state/forecast.h"
 #include "site/rules/state/index.h"
 #include "site/rules/state/journal.h"
 #include "site/rules/state/search.h"
@@ -27,6 +28,7 @@
 #include "site/rules/state/stuck_clock.h"
 #include "site/rules/state/truth.h"
 #include "site/rules/state/unknown.h"
+#include "site/series/format/description.h"
 #include "site/series/state/index.h"
 #include "site/series/state/value.h"
 
@@ -99,8 +101,9 @@ static void correct(sk_keyspace *keyspace, sk_slice key, const sk_series *series
 // The leader surveys its rules again, since the series may have got another unit.
 static void redescribe(sk_keyspace *keyspace, sk_slice key, const sk_series *series, uint64_t wall_ms)
 {
-    (void)key, (void)series, (void)wall_ms;
+    (void)wall_ms;
     keyspace->keeps_journal = false;
+    if (sk_description_is_forecast(series->description)) sk_forecast_declare(keyspace, key);
 }
 
 // `had`: the series has a track, which is `before`. `guess` is of its place, or NULL.

@@ -71,6 +71,7 @@ static void note_others(const sk_hearing *hearing, const sk_rule_input *input, s
     if (future->count && sk_series_count(input->series, future->from, newest) <= future->count) return;
     bool are_readings = has_readings_ahead(input), is_late_ahead = future->late_time > now_ms + NEAR_MS;
     uint64_t interval_ms = last_interval_ms(input, reader);
+    future->has_lost_track = false;
     // The clock has lost a part of its lead.
     bool can_follow = input->reads_present || (input->reach_ms && future->late_time <= now_ms + AHEAD_MS);
     if (keeps_late_lead && can_follow && (are_readings || interval_ms <= TICK_MAX_MS)) {
@@ -81,11 +82,13 @@ static void note_others(const sk_hearing *hearing, const sk_rule_input *input, s
     }
     // Without a count, it was a present reading until the site's time went back, and those before it may be older.
     uint64_t from = future->count ? future->from : input->memory->heard_ms;
-    bool may_be_old = are_readings && (future->late_time || after.time - before.time <= 2 * interval_ms);
+    bool may_be_old =
+        is_late_ahead || (are_readings && (future->late_time || after.time - before.time <= 2 * interval_ms));
     uint64_t time = future->count && !may_be_old ? before.time : 0;
     if (future->late_time >= from && !is_late_ahead) time = future->late_time;
     bool is_present = time >= from && time + input->lookback_ms >= now_ms;
     if (are_readings && !is_present) {
+        future->has_lost_track = is_late_ahead || !future->late_time;
         // The sensor is not resting, so the gap that its clock's leap has left excuses no silence.
         input->memory->pace_ms = sk_min(sk_series_usual_pace_ms(input->series, newest), SK_FOR_EVER);
         return;
@@ -145,15 +148,16 @@ static void note_end_of_forecast(const sk_hearing *hearing, const sk_rule_input 
         memory->heard_ms = sk_min(newest, hearing->now_ms);
 }
 
-// Each sample of a declared forecast counts from its time. False: the first one is still to come.
-static bool read_forecast(const sk_hearing *hearing, const sk_rule_input *input, sk_series_reader *reader,
-                          sk_sample *present)
+// Each sample of a declared forecast counts from its time. Until the first one's has come, it counts from its arrival.
+static uint64_t read_forecast(const sk_hearing *hearing, const sk_rule_input *input, sk_series_reader *reader)
 {
     sk_series_memory *memory = input->memory;
-    memory->future = (sk_series_future){.newest = input->series->newest.time + 1};
-    if (!sk_series_last_until(reader, hearing->now_ms + NEAR_MS, present)) return false;
-    memory->heard_ms = sk_rule_later(memory->heard_ms, sk_min(present->time, hearing->now_ms));
-    return true;
+    uint64_t newest = input->series->newest.time;
+    sk_sample present;
+    memory->future = (sk_series_future){.newest = newest + 1};
+    if (!sk_series_last_until(reader, hearing->now_ms + NEAR_MS, &present)) return newest;
+    memory->heard_ms = sk_rule_later(memory->heard_ms, sk_min(present.time, hearing->now_ms));
+    return present.time;
 }
 
 // The last sample to have arrived counts, however far others lie in the future. But a forecast is read by its times, one
@@ -166,13 +170,9 @@ uint64_t sk_newest_that_counts(const sk_hearing *hearing, const sk_rule_input *i
     bool is_same = future->newest == newest + 1;
     standing->is_by_arrival = input->present_time;
     if (input->present_time) return input->present_time == newest ? newest : note_outranking(hearing, input);
-    sk_sample present;
     bool came_early = newest > sk_min(input->memory->heard_ms, now_ms) + NEAR_MS;
-    if (came_early && sk_description_is_forecast(input->series->description)) {
-        if (read_forecast(hearing, input, reader, &present)) return present.time;
-        standing->is_ahead = input->reach_ms;
-        return newest;
-    }
+    if (came_early && sk_description_is_forecast(input->series->description))
+        return read_forecast(hearing, input, reader);
     if (is_same) note_end_of_forecast(hearing, input, reader);
     if (newest <= near_ms && !(is_same && future->present && (!future->lead_ms || future->is_clocks))) {
         // What has been the present value stays so, though the site's time has gone back.

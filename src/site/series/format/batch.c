@@ -107,8 +107,8 @@ static bool read_timing(sk_reader *reader, sk_batch_head *out)
     }
     if (timing == TIMING_TWIN) {
         uint64_t code = sk_read_varint(reader);
-        if (!(code >> 2) || code >> 2 > UINT32_MAX) return false;
-        out->twin = (sk_batch_twin){(int32_t)(int64_t)sk_unzigzag(code >> 2), code & 2};
+        if (!(code >> 2) || code >> 2 > 2 * SK_TWIN_MAX_MS) return false;
+        out->twin = (sk_batch_twin){(int64_t)sk_unzigzag(code >> 2), code & 2};
         if (!(code & 1)) return !basis;
         timing = sk_read_u8(reader);
     } else if (timing == TIMING_STAMPED && read_stamp(reader, &out->stamp)) {

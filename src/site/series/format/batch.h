@@ -42,10 +42,18 @@ typedef struct sk_batch_stamp {
 
 // From level 6 on, and not with a stamp: the samples have brought local times that come twice. An ordered space chooses
 // between the two (site/series/state/repeated_hour.h). A mergeable one takes the samples' times with their timing.
+// Or they have brought a time so far ahead that only a declared forecast takes it in place of their arrival.
 typedef struct sk_batch_twin {
-    int32_t other_ms; // from a sample's time to the other that it may mean; 0: there is none
+    int64_t other_ms; // from a sample's time to the other that it may mean; 0: there is none
     bool is_live;     // the samples have arrived at about the later of the two
 } sk_batch_twin;
+
+#define SK_TWIN_MAX_MS (INT64_C(360) * 24 * 3600 * 1000)
+
+static inline bool sk_twin_is_far_ahead(sk_batch_twin twin)
+{
+    return twin.other_ms > INT64_C(48) * 3600 * 1000;
+}
 
 enum { SK_BATCH_NESTING_MAX = 127 };
 

@@ -94,6 +94,7 @@ static sk_slice describe_by_batch(sk_series_writes *writes, const sk_batch_head 
     sk_description_change change = sk_description_change_to(&given);
     change.has[SK_FIELD_BEGAN] = change.texts[SK_FIELD_BEGAN].size; // an uplink tells it once
     change.has[SK_FIELD_RELABELLED] = head->is_copy || change.texts[SK_FIELD_RELABELLED].size;
+    change.has[SK_FIELD_FORECAST] = head->is_copy || change.texts[SK_FIELD_FORECAST].size; // a link cannot say it
     change.has[SK_FIELD_DELETED] = false; // likewise told once, and added to what is known
     sk_series_describe_as(writes, SK_AUTHOR_WRITER, &change);
     sk_deleted_hear(writes, change.texts[SK_FIELD_DELETED]);
@@ -259,6 +260,8 @@ static void append_batch(appending *in, size_t index, sk_slice key, sk_batch *ba
         return;
     }
     const char *first = open_batch(in, key, head);
+    if (!first && sk_twin_is_far_ahead(head->twin) && !sk_description_is_forecast(writes->writer.series.description))
+        head->twin = (sk_batch_twin){0};
     if (head->twin.other_ms) head->timing = (sk_batch_timing){0}; // either time is the device's own
     sk_free_times_next_batch(&in->times, head->timing);
     if (first) {

@@ -1,5 +1,6 @@
 // The commands of series in a mergeable space (slices.h).
 #include "base/level.h"
+#include "base/numbers.h"
 #include "base/wall_apart.h"
 #include "resp/error_codes.h"
 #include "site/series/state/read_commands.h"
@@ -363,13 +364,18 @@ void sk_merge_ts_ingest(sk_command_call *call)
         if (given.words.size) error = SK_ERR_NO_WORDS ": use one of PROTOCOL raft";
         if (!error) error = open_series(&all, call->argv[i], &card);
         sk_description_change change = sk_description_change_to(&given);
+        change.has[SK_FIELD_FORECAST] = change.texts[SK_FIELD_FORECAST].size; // a link cannot say it
         if (!error && batch.head.description.size) describe_as_writer(call, call->argv[i], &change);
         const char *first = error;
         size_t refused = error ? batch.count : 0;
+        bool keeps_lead =
+            !error && sk_twin_is_far_ahead(batch.head.twin) && sk_description_is_forecast(all.series.description);
+        if (keeps_lead) batch.head.timing = (sk_batch_timing){0};
         sk_free_times_next_batch(&times, batch.head.timing);
         all.has_arrival_times = batch.head.timing.step_ms != 0;
         for (sk_sample sample; !error && sk_batch_next(&batch, &sample);) {
             sk_series_store store = store_of(call);
+            if (keeps_lead) sample.time = sk_min(sample.time + (uint64_t)batch.head.twin.other_ms, SK_TIME_MAX);
             // A repeat is known by its time, so what may come again does not follow our clock.
             if (times.timing.step_ms && !times.timing.repeatable && times.timing.basis != SK_ARRIVAL_SURE)
                 sample.time += own_clock_lead_ms(&all, sample.time, times.timing.step_ms);

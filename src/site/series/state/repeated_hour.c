@@ -30,6 +30,7 @@ uint64_t sk_repeated_hour_choose(sk_series_writer *writer, sk_batch_twin twin, s
 {
     uint64_t other = sample.time + (uint64_t)twin.other_ms;
     if (other > SK_TIME_MAX) return sample.time;
+    if (sk_twin_is_far_ahead(twin)) return other;
     uint64_t early = twin.other_ms < 0 ? other : sample.time, late = twin.other_ms < 0 ? sample.time : other;
     sk_sample last;
     if (!sk_series_writer_last_until(writer, late, &last)) return twin.is_live ? late : early;
