@@ -170,14 +170,14 @@ static void write_cancelled(const sk_eval_run *run, bool in_transaction, sk_buff
     sk_transaction_begin(run->entry);
 }
 
-// For a cancelled run. A write that is too large to be tried must not escape an administrator's account.
-static bool lacks_memory(sk_eval_run *run, sk_slice request)
+// For a cancelled run that could be ordered as it came. A write that is too large to be tried must not escape an
+// administrator's account, so its error stands.
+static bool lacks_memory(const sk_eval_run *run, sk_slice request)
 {
-    sk_slice error = sk_slice_text("-" SK_ERR_CEILING "\r\n");
-    if (run->setup->is_charged && !sk_is_locked_reply(sk_buffer_slice(&run->error)) &&
-        sk_ceiling_is_exceeded(run->keyspace, 0) && sk_ceiling_concerns(run->keyspace, request))
-        sk_buffer_set(&run->error, error);
-    return sk_slice_equal(sk_buffer_slice(&run->error), error);
+    sk_slice error = sk_buffer_slice(&run->error);
+    if (sk_slice_equal(error, sk_slice_text("-" SK_ERR_CEILING "\r\n"))) return true;
+    return run->setup->is_charged && !sk_is_locked_reply(error) && sk_ceiling_is_exceeded(run->keyspace, 0) &&
+           sk_ceiling_concerns(run->keyspace, request);
 }
 
 // The fork must do the same deferred work as the replicas, once for each entry: a hash exists until its last expired

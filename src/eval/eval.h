@@ -52,6 +52,7 @@ typedef struct sk_eval_setup {
     void *owner;
     uint64_t (*cpu_ms)(void *owner);                   // used by the process so far
     bool (*is_foreign)(void *owner, sk_slice command); // has it a key of another space?
+    bool (*may_build)(void *owner, uint64_t size);     // is there memory for so long a string? NULL: there is
     bool (*knows_time)(void *owner); // do most members' clocks agree on the time of day? NULL: they do
     // May the script's user run this? If not, the error is replied unless `refusal` is NULL. NULL: everything.
     bool (*allows)(void *owner, const sk_request *call, sk_reply *refusal);

@@ -86,6 +86,13 @@ static bool has_made_too_much(const sk_eval_run *run, uint64_t expected)
     return bytes > run->bytes_max && bytes > expected + MADE_MIN;
 }
 
+static bool lacks_memory_for(const sk_eval_run *run, const sk_command *row, sk_slice command)
+{
+    const sk_eval_setup *setup = run->setup;
+    return setup->may_build && !run->cancelled && sk_ceiling_builds_string(row) &&
+           !setup->may_build(setup->owner, sk_ceiling_longest_string(run->keyspace, command));
+}
+
 void sk_eval_command(sk_eval_run *run, const sk_command *row, sk_slice command, sk_reply *reply)
 {
     const sk_eval_setup *setup = run->setup;
@@ -108,6 +115,9 @@ void sk_eval_command(sk_eval_run *run, const sk_command *row, sk_slice command, 
         sk_eval_cancel(run, sk_slice_text(SK_REPLY_LOCKED));
     } else if (row->flags & SK_COMMAND_READ) {
         query(run, &context, command, out);
+    } else if (lacks_memory_for(run, row, command)) {
+        sk_buffer_append_text(out, "-" SK_ERR_CEILING "\r\n");
+        sk_eval_cancel(run, sk_slice_text("-" SK_ERR_CEILING "\r\n"));
     } else {
         uint64_t bytes = setup->growth_max ? sk_keyspace_bytes(run->keyspace) : 0;
         setup->fork->ops->apply(setup->fork, &context, command, out);

@@ -285,6 +285,60 @@ def changes_in_place_share_commits(site):
             check(syncs < 10, f"{syncs} syncs for {command}")
 
 
+def large_strings_need_room():
+    """Programs hold nothing at first. A change takes twice the length of its string."""
+    def is_refused(*commands):
+        reply = program.pipeline(commands)[-1]
+        check(isinstance(reply, RespError) and SHORT in str(reply), f"{commands}: {reply}")
+
+    def refuses_all(*edits):
+        for edit in edits:
+            is_refused(edit)
+            is_refused(("MULTI",), edit, ("EXEC",))
+            is_refused(("EVAL", "return redis.call(unpack(ARGV))", 0, *edit))
+            is_refused(("MULTI",), edit, ("SELECT", 1), ("SET", "p:a", 1), ("SELECT", 0), ("EXEC",))
+
+    size = 60 * MB
+    with Site(1, MEMORY) as site, site.program() as program:
+        site.leave(1, 110 * MB)
+        refuses_all(("SETBIT", "p:bits", 8 * size, 1), ("SETRANGE", "p:bits", size, "x"),
+                    ("BITFIELD", "p:bits", "SET", "u8", 8 * size, 1))
+        check(SHORT not in str(program.pipeline([("SETRANGE", "p:bits", 600 * MB, "x")])), "more memory would not help")
+        site.leave(1, 220 * MB)
+        wait_for("with room it is made", lambda: program.pipeline([("SETBIT", "p:bits", 8 * size, 1)]) == [0])
+        site.leave(1, 110 * MB)
+        refuses_all(("SETBIT", "p:bits", 1, 1), ("SETRANGE", "p:bits", 1, "x"), ("APPEND", "p:bits", "x"),
+                    ("BITFIELD", "p:bits", "INCRBY", "u8", 0, 1), ("BITOP", "NOT", "p:bits", "p:bits"))
+        expect(program.call("BITFIELD", "p:bits", "GET", "u8", 0), [0])
+        site.leave(1, 220 * MB)
+        wait_for("with room it is changed", lambda: program.pipeline([("SETBIT", "p:bits", 1, 1)]) == [0])
+
+
+def first_values_are_bounded():
+    with Site(1, MEMORY) as site, site.program() as program:
+        many = [("MULTI",), *(("SETRANGE", f"p:made{n}", MB, "x") for n in range(30)), ("DEL", *(f"p:made{n}" for n in range(30))), ("EXEC",)]
+        site.leave(1, 100 * MB)
+        wait_for("it is refused although programs hold nothing", lambda: SHORT in str(program.pipeline(many)[-1]))
+
+
+def what_cannot_be_charged():
+    def across(key):
+        return owner.pipeline([("MULTI",), ("SET", key, VALUE * 200), ("SELECT", 1), ("SET", key, 1), ("SELECT", 0), ("EXEC",)])[-1]
+
+    with Site(1, MEMORY) as site, site.program() as leaky, site.user("owner", "~*", "&*", "+@all") as owner:
+        owner.pipeline([("ZADD", "p:jobs", *(n for n in range(first, first + 5000) for _ in "ab")) for first in range(0, 120_000, 5000)])
+        expect(leak(leaky, page, most=500), None)
+        site.make_short(1)
+        check(is_stopped(leaky), "a leak goes on")
+        expect(across("p:first"), ["OK"] * 4)
+        check(any(SHORT in str(across(f"p:across{n}")) for n in range(50)), "a leak across spaces goes on")
+        owner.call("SET", "p:charged", 1)
+        drain = ("ZREMRANGEBYSCORE", "p:jobs", 0, "+inf")
+        refusal = owner.pipeline([("MULTI",), ("ZADD", "p:jobs", -1, "next"), drain, ("EXEC",)])[-1]
+        check("too many elements" in str(refusal), refusal)
+        expect(owner.call(*drain), 120_000)
+
+
 def a_majority_counts():
     with Site(3, MEMORY) as site:
         leader = site.leader()
@@ -334,6 +388,9 @@ def main():
     only_the_leaking_administrator_is_stopped()
     only_the_leaking_function_is_stopped()
     short_commands_make_large_values()
+    large_strings_need_room()
+    first_values_are_bounded()
+    what_cannot_be_charged()
     a_majority_counts()
     a_careless_program(lambda key: ("SET", key, "x" * 200_000), 50, restarts=3 if LONG else 1)
     if LONG:

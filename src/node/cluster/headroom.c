@@ -81,10 +81,11 @@ static bool order_ceilings(const sk_spaces *spaces, const space_survey *all, boo
     return were_any;
 }
 
-// What one request may make beyond its own size. Small elements take twice that, and the leader may hold them twice.
-static uint64_t growth_max_for(uint64_t left, uint64_t reserve)
+// What one request may make beyond its own size. The leader may hold it twice. Small elements take twice what is counted
+// for them, but programs that hold little have none to copy.
+static uint64_t growth_max_for(uint64_t left, uint64_t reserve, bool hold_much)
 {
-    return left > 4 * reserve ? 0 : sk_minus(left, reserve / 2) / 4 + reserve / 64;
+    return left > 4 * reserve ? 0 : sk_minus(left, reserve / 2) / (hold_much ? 4 : 2) + reserve / 64;
 }
 
 // ---- Who is short ----
@@ -132,18 +133,14 @@ void sk_headroom_turn(sk_headroom *headroom, sk_engines *engines, sk_health *hea
     uint64_t reserve = reserve_of(env);
     // If programs hold little, something else has taken the memory, and to stop them would help nobody.
     bool hold_much = all.bytes > reserve / 16;
-    bool asks = is_on && env->host->ops->memory_free && (hold_much || clients->memory > reserve / 8);
-    uint64_t left = asks ? env->host->ops->memory_free(env->host) : UINT64_MAX;
-    uint64_t ahead = is_on && !asks ? 0 : sk_minus(left, reserve / 2);
+    uint64_t left = is_on && env->host->ops->memory_free ? env->host->ops->memory_free(env->host) : UINT64_MAX;
+    uint64_t ahead = sk_minus(left, reserve / 2);
     judge_self(headroom, health, hold_much ? left : UINT64_MAX,
                is_on && all.has_ceilings && all.replays && env->now < env->started + replay_max);
 
     enum memory_need need = is_on ? need_of_site(health) : HAS_ROOM;
     engines->is_memory_short = need == IS_SHORT;
-    engines->growth_max = growth_max_for(need == IS_SHORT ? sk_min(left, reserve)
-                                         : hold_much      ? left
-                                                          : UINT64_MAX,
-                                         reserve);
+    engines->growth_max = growth_max_for(need == IS_SHORT ? sk_min(left, reserve) : left, reserve, hold_much);
     headroom->is_watchful = all.has_ceilings || need == IS_SHORT;
     if (need != UNSURE && env->now >= headroom->order_at &&
         order_ceilings(spaces, &all, need == IS_SHORT, left, reserve))

@@ -27,7 +27,7 @@
 
 // ---- Programs' requests while memory is short (cluster/headroom.h) ----
 
-enum { UNJUDGED_BYTES_MAX = 256 * 1024 };
+enum { UNJUDGED_BYTES_MAX = 256 * 1024, UNJUDGED_STRING_MAX = 4 * 1024 * 1024 };
 
 static const sk_user *user_of(const sk_space *space, const sk_envelope *envelope)
 {
@@ -46,12 +46,19 @@ static enum writer_kind writer_of(const sk_space *space, const sk_envelope *enve
     return sk_acl_is_program(user) ? PROGRAM : user && sk_acl_is_administrator(user) ? ADMINISTRATOR : EXEMPT;
 }
 
-// EXEMPT without a ceiling. An administrator who has spent its account is a program.
+static bool is_commit_step(const sk_envelope *envelope)
+{
+    return sk_commit_step_read(envelope->command, &(sk_commit_step){0});
+}
+
+// EXEMPT without a ceiling. An administrator who has spent its account is a program. A step of a commit is not tried, so
+// it cannot be charged, and has two margins instead.
 static enum writer_kind writer_under_ceiling(const sk_space *space, const sk_envelope *envelope)
 {
     const sk_keyspace *keyspace = envelope->caller.user > SK_USER_NODE ? sk_keyspace_of(space->machine) : NULL;
     enum writer_kind writer = keyspace && sk_ceiling_of(keyspace) ? writer_of(space, envelope) : EXEMPT;
     if (writer != ADMINISTRATOR) return writer;
+    if (is_commit_step(envelope) && sk_ceiling_is_exceeded(keyspace, 2)) return PROGRAM;
     return sk_ceiling_is_spent(keyspace, sk_ceiling_user_account(user_of(space, envelope)->id)) ? PROGRAM : writer;
 }
 
@@ -63,6 +70,28 @@ static uint64_t weight_of(const sk_space *space, const sk_envelope *envelope)
     bool is_light = envelope->row && !(envelope->row->flags & SK_COMMAND_RMW) && !sk_is_transaction(envelope->command);
     const sk_keyspace *keyspace = is_light ? NULL : sk_keyspace_of(space->machine);
     return keyspace ? sk_ceiling_growth(keyspace, envelope->command) : 0;
+}
+
+// A string is built in a buffer, which may be half as long again, and is then stored. The host is asked anew: the
+// command before may have taken as much, and an idle node has not looked for long.
+static bool has_memory_for_string(const sk_space *space, uint64_t size)
+{
+    const sk_engines *all = sk_engine_of(space)->all;
+    sk_node_host *host = space->env->host;
+    if (size <= UNJUDGED_STRING_MAX) return true;
+    if (all->is_memory_short && size > 3 * all->growth_max) return false; // the others may have less than this node
+    return !host->ops->memory_free || 2 * size + size / 2 + UNJUDGED_STRING_MAX <= host->ops->memory_free(host);
+}
+
+static bool builds_too_much(const sk_space *space, const sk_envelope *envelope)
+{
+    if (envelope->row && !sk_ceiling_builds_string(envelope->row) && !sk_is_transaction(envelope->command))
+        return false;
+    if (!envelope->command.size || (envelope->flags & SK_ENVELOPE_CONTROL) ||
+        !sk_site_is_protected(&space->all->cache.known))
+        return false;
+    const sk_keyspace *keyspace = sk_keyspace_of(space->machine);
+    return keyspace && !has_memory_for_string(space, sk_ceiling_longest_string(keyspace, envelope->command));
 }
 
 // Memory is judged by what has been applied, so that must not be far behind. The log may even hold a ceiling.
@@ -88,9 +117,9 @@ static bool awaits_ceiling(sk_engine *engine, const sk_envelope *envelope)
 static bool must_be_tried(const sk_space *space, const sk_envelope *envelope)
 {
     uint64_t growth_max = sk_engine_of(space)->all->growth_max;
-    if (!growth_max && !sk_is_transaction(envelope->command)) return false;
+    bool is_heavy = weight_of(space, envelope) > growth_max || builds_too_much(space, envelope);
+    if (!growth_max && !is_heavy && !sk_is_transaction(envelope->command)) return false;
     enum writer_kind writer = writer_under_ceiling(space, envelope);
-    bool is_heavy = weight_of(space, envelope) > growth_max;
     if (writer == EXEMPT && !is_heavy) return false;
     sk_transaction transaction;
     bool is_wrapped = sk_transaction_read(envelope->command, &transaction) == 0;
@@ -102,8 +131,15 @@ static bool must_be_tried(const sk_space *space, const sk_envelope *envelope)
 }
 
 // True: space->reply has the error.
-static bool is_above_ceiling(sk_space *space, const sk_envelope *envelope)
+static bool is_refused_for_memory(sk_space *space, const sk_envelope *envelope)
 {
+    sk_commit_step step;
+    if (sk_is_transaction(envelope->command) && sk_commit_step_read(envelope->command, &step) &&
+        step.kind == SK_STEP_PREPARE && builds_too_much(space, envelope)) { // any other request is tried
+        sk_buffer_set(&space->reply,
+                      sk_slice_text("-EXECABORT Transaction discarded because of: " SK_ERR_CEILING "\r\n"));
+        return true;
+    }
     if (writer_under_ceiling(space, envelope) != PROGRAM) return false;
     sk_buffer_clear(&space->reply);
     return sk_ceiling_refuses(sk_keyspace_of(space->machine), envelope->command,
@@ -216,6 +252,11 @@ static bool is_foreign(void *owner, sk_slice command)
     return sk_space_turns_away(((sk_script_owner *)owner)->space, 0, command) != 0;
 }
 
+static bool may_build(void *owner, uint64_t size)
+{
+    return has_memory_for_string(((sk_script_owner *)owner)->space, size);
+}
+
 static sk_eval_setup setup_of(sk_space *space, sk_script_owner *owner, sk_machine *machine)
 {
     const sk_envelope *envelope = owner->envelope;
@@ -237,6 +278,7 @@ static sk_eval_setup setup_of(sk_space *space, sk_script_owner *owner, sk_machin
     setup.has_ceiling = writer == PROGRAM;
     setup.is_charged = writer == ADMINISTRATOR;
     setup.growth_max = sk_engine_of(space)->all->growth_max;
+    setup.may_build = sk_site_is_protected(&space->all->cache.known) ? may_build : NULL;
     setup.maker = sk_user_as_maker(user);
     setup.sender = sk_user_as_sender(user);
     setup.database = space->id == SK_SPACE_DEFAULT ? 0 : space->number;
@@ -483,9 +525,9 @@ static void order_long(sk_engine *engine)
 static bool is_turned_back(sk_space *space, const sk_script_waiting *waiting, bool joins)
 {
     const sk_envelope *envelope = &waiting->envelope;
-    bool is_judged_later = joins && !sk_commit_step_read(envelope->command, &(sk_commit_step){0});
+    bool is_judged_later = joins && !is_commit_step(envelope);
     if (!waiting->gives_way)
-        return is_denied(space, envelope) || (!is_judged_later && is_above_ceiling(space, envelope));
+        return is_denied(space, envelope) || (!is_judged_later && is_refused_for_memory(space, envelope));
     sk_buffer_clear(&space->reply);
     sk_buffer_append_text(&space->reply, SK_REPLY_GAVE_WAY);
     return true;
@@ -564,7 +606,7 @@ void sk_engine_order(sk_engine *engine, sk_envelope *envelope)
         envelope->has_room = false; // what waits is a copy
         sk_scripts_wait(&space->scripts, envelope);
         sk_space_touch(space);
-    } else if (is_denied(space, envelope) || is_above_ceiling(space, envelope)) {
+    } else if (is_denied(space, envelope) || is_refused_for_memory(space, envelope)) {
         submit_denial(engine, *envelope);
     } else {
         submit(engine, envelope, NULL);

@@ -107,6 +107,62 @@ uint64_t sk_ceiling_growth(const sk_keyspace *keyspace, sk_slice request)
     return growth;
 }
 
+bool sk_ceiling_builds_string(const sk_command *command)
+{
+    return command->run == sk_run_append || command->run == sk_run_setrange || command->run == sk_run_setbit ||
+           command->run == sk_run_bitfield || command->run == sk_run_bitop || command->run == sk_run_iftoken;
+}
+
+static uint64_t size_at(const sk_keyspace *keyspace, sk_slice key)
+{
+    sk_value value;
+    return sk_tree_get(&keyspace->keys, key, &value) ? value.bytes.size : 0;
+}
+
+static uint64_t string_of_request(const sk_keyspace *keyspace, const sk_command *command, size_t argc,
+                                  const sk_slice *argv)
+{
+    if (!command) return 0;
+    if (command->run == sk_run_iftoken)
+        return string_of_request(keyspace, sk_command_find_fenced(argc, argv), argc - SK_FENCED_AT,
+                                 argv + SK_FENCED_AT);
+    if (command->run == sk_run_append) return size_at(keyspace, argv[1]) + argv[2].size;
+    bool edits = command->run == sk_run_setbit || (command->run == sk_run_setrange && argv[3].size);
+    for (size_t i = 2; command->run == sk_run_bitfield && i < argc; i++)
+        edits |= sk_slice_equal_nocase(argv[i], "set") || sk_slice_equal_nocase(argv[i], "incrby");
+    if (edits) return sk_keyspace_weight(&keyspace->machine, command, argc, argv, 0);
+    uint64_t longest = 0;
+    for (size_t i = 3; command->run == sk_run_bitop && i < argc; i++) {
+        uint64_t size = size_at(keyspace, argv[i]);
+        if (size > longest) longest = size;
+    }
+    return longest;
+}
+
+static uint64_t string_of(const sk_keyspace *keyspace, sk_slice command)
+{
+    sk_slice name;
+    const sk_command *row = sk_command_peek(command, &name, 1) ? sk_command_find(name) : NULL;
+    if (!row || !sk_ceiling_builds_string(row)) return 0; // most writes need not be read any further
+    sk_request_read read;
+    sk_request_read_begin(&read, command);
+    uint64_t size = string_of_request(keyspace, read.request.command, read.request.argc, read.request.argv);
+    sk_request_read_end(&read);
+    return size > keyspace->limits.value_size_max ? 0 : size; // the command refuses that itself, and says why
+}
+
+uint64_t sk_ceiling_longest_string(const sk_keyspace *keyspace, sk_slice request)
+{
+    sk_transaction transaction;
+    uint64_t longest = 0;
+    if (sk_transaction_read(request, &transaction) < 0) return string_of(keyspace, request);
+    for (sk_slice command; sk_transaction_next(&transaction, &command);) {
+        uint64_t size = string_of(keyspace, command);
+        if (size > longest) longest = size;
+    }
+    return longest;
+}
+
 static bool adds_for_program(const sk_keyspace *keyspace, sk_slice command)
 {
     sk_request_read read;

@@ -6,7 +6,8 @@
 //
 //     the ceiling          programs may not add; administrators are charged
 //     one margin above     workers' scripts may not add either
-//     two margins above    rules' functions are charged. Others' leaks seldom get so far
+//     two margins above    rules' functions are charged, and administrators' transactions across spaces, which cannot
+//                          be charged, may not add. Others' leaks seldom get so far
 //
 // All this is replicated, but decides no outcome: only the leader reads it, before it orders a request.
 #ifndef SK_REDIS_KEYSPACE_CEILING_H
@@ -34,6 +35,9 @@ bool sk_ceiling_is_spent(const sk_keyspace *keyspace, sk_ceiling_account account
 
 // About how many bytes a command, encoded, or all of a transaction, may make besides its own.
 uint64_t sk_ceiling_growth(const sk_keyspace *keyspace, sk_slice request);
+// The length of the longest string that one of them builds anew, as SETBIT and APPEND do for any change.
+uint64_t sk_ceiling_longest_string(const sk_keyspace *keyspace, sk_slice request);
+bool sk_ceiling_builds_string(const sk_command *command); // false: this one never does
 // Whether a command, encoded, or one of a transaction, may add to what counts against a ceiling.
 bool sk_ceiling_concerns(const sk_keyspace *keyspace, sk_slice request);
 // For a request of somebody whom the ceiling binds. True: the error has been replied.
