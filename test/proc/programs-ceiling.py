@@ -339,6 +339,27 @@ def what_cannot_be_charged():
         expect(owner.call(*drain), 120_000)
 
 
+def new_series_leave_the_reserve():
+    def sensor(name):
+        return "TS.ADD", f"rssi{{mac={name}}}", "*", 1, "LABELS", "__name__", "rssi", "mac", name, "note", "n" * 200
+
+    with Site(1, MEMORY) as site, site.program() as leaky, site.user("owner", "~*", "&*", "+@all") as owner:
+        owner.call("MQTT", "LINK", "probe/+", "SERIES", "probe", "LABELS", "id")
+        owner.call("MQTT", "PUBLISH", "probe/old", 1)
+        expect(leak(leaky, page, most=500), None)
+        site.make_short(1)
+        check(is_stopped(leaky), "a leak goes on")
+        site.alarm_works()
+        check(any(SHORT in str(owner.pipeline([sensor(f"{n}-{i}") for i in range(1000)])[-1]) for n in range(30)), "series go on")
+        owner.call("MQTT", "PUBLISH", "probe/old", 2)
+        owner.call("MQTT", "PUBLISH", "probe/new", 3)
+        wait_for("an old sensor is stored", lambda: float(owner.call("TS.GET", "probe{id=old}")[1]) == 2)
+        wait_for("the owner is told of the new one", lambda: "link cannot store" in site.status())
+        check("no new series" in skein("link", "show", "probe/+", "--addr", site.address(1)), "the link does not say why")
+        site.leave(1, MEMORY)
+        wait_for("there is room again", lambda: has_no_error(owner.pipeline([sensor("late")])))
+
+
 def a_majority_counts():
     with Site(3, MEMORY) as site:
         leader = site.leader()
@@ -391,6 +412,7 @@ def main():
     large_strings_need_room()
     first_values_are_bounded()
     what_cannot_be_charged()
+    new_series_leave_the_reserve()
     a_majority_counts()
     a_careless_program(lambda key: ("SET", key, "x" * 200_000), 50, restarts=3 if LONG else 1)
     if LONG:

@@ -9,9 +9,10 @@
 #include "redis/part.h"
 #include "redis/table.h"
 
-enum { MARGIN_MIN = 512 * 1024, ACCOUNT_MAX = 512 * 1024 };
+enum { MARGIN_MIN = 512 * 1024, ACCOUNT_MAX = 512 * 1024, SITE_SLACK_MIN = 8 * 1024 * 1024 };
 
 static const char row[] = "ceiling"; // SK_CEILING_PEAK and the rows of accounts begin so too
+static const char site_row[] = "ceiling of the site";
 
 uint64_t sk_ceiling_of(const sk_keyspace *keyspace)
 {
@@ -28,6 +29,17 @@ bool sk_ceiling_is_exceeded(const sk_keyspace *keyspace, unsigned margins)
 {
     uint64_t ceiling = sk_ceiling_of(keyspace);
     return ceiling && sk_ceiling_bytes(keyspace) > ceiling + margins * (MARGIN_MIN + ceiling / 64);
+}
+
+static uint64_t site_bytes(const sk_keyspace *keyspace)
+{
+    return sk_minus(sk_keyspace_bytes(keyspace), sk_ceiling_bytes(keyspace));
+}
+
+bool sk_ceiling_bars_new_series(const sk_keyspace *keyspace)
+{
+    uint64_t most = sk_metadata_counter(&keyspace->metadata, site_row).meta;
+    return most && site_bytes(keyspace) > most;
 }
 
 static void add_edit(sk_buffer *out, sk_slice key, uint64_t number)
@@ -48,7 +60,9 @@ void sk_ceiling_write(sk_buffer *out, const sk_keyspace *keyspace, uint64_t ceil
     sk_transaction_begin(out);
     sk_tree_seek(&cursor, &keyspace->metadata.tables[SK_TABLE_COUNTERS], name);
     for (sk_slice key; sk_tree_next(&cursor, &key, NULL) && sk_text_begins(key, name);) add_edit(out, key, 0);
+    uint64_t bytes = site_bytes(keyspace);
     if (ceiling) add_edit(out, name, ceiling);
+    if (ceiling) add_edit(out, sk_slice_text(site_row), bytes + bytes / 16 + SITE_SLACK_MIN);
     sk_transaction_end_given(out, 0, sk_slice_text("+OK\r\n"));
 }
 

@@ -9,7 +9,8 @@
 //     two margins above    rules' functions are charged, and administrators' transactions across spaces, which cannot
 //                          be charged, may not add. Others' leaks seldom get so far
 //
-// All this is replicated, but decides no outcome: only the leader reads it, before it orders a request.
+// All this is replicated, but only the leader reads it, before it orders a request. The one exception is the bound on
+// the site's own data, which comes and goes with the ceiling: one request may feed old series and make new ones.
 #ifndef SK_REDIS_KEYSPACE_CEILING_H
 #define SK_REDIS_KEYSPACE_CEILING_H
 
@@ -22,6 +23,8 @@
 uint64_t sk_ceiling_of(const sk_keyspace *keyspace);                        // 0: there is none
 uint64_t sk_ceiling_bytes(const sk_keyspace *keyspace);                     // what counts against it
 bool sk_ceiling_is_exceeded(const sk_keyspace *keyspace, unsigned margins); // false without one
+// Whether the site's own data has grown so much under the ceiling that no series may be added. This decides outcomes.
+bool sk_ceiling_bars_new_series(const sk_keyspace *keyspace);
 // Appends the entry that sets it, and empties all accounts.
 void sk_ceiling_write(sk_buffer *out, const sk_keyspace *keyspace, uint64_t ceiling);
 
