@@ -18,6 +18,8 @@
 
 #define SK_ERR_NO_ROOM_FOR "ERR TSDB: no room for this series"
 #define SK_ERR_OVER_SHARE  SK_ERR_NO_ROOM_FOR ": its device or login has more than its share; see skein device costs"
+#define SK_ERR_NO_NEW_SERIES \
+    "ERR TSDB: no new series. The site is short of memory: delete keys, or give its machines more"
 
 // A code may cover later ones: an SK_ERROR_NO_SERIES is also an SK_ERROR_OF_SERIES, and an SK_ERROR_GENERAL.
 #define SK_ERROR_CODES(X)                                                         \
@@ -38,6 +40,7 @@
     X(OF_SERIES, "ERR TSDB:")                                                     \
     X(ONLY_MAX, SK_ERR_ONLY_MAX)                                                  \
     X(NO_WORDS, SK_ERR_NO_WORDS)                                                  \
+    X(NO_NEW_SERIES, SK_ERR_NO_NEW_SERIES)                                        \
     X(OVER_SHARE, SK_ERR_OVER_SHARE)                                              \
     /* The rest have the words of Redis and RedisTimeSeries. */                   \
     X(UNKNOWN_COMMAND, "ERR unknown ") /* or subcommand, as from an older node */ \

@@ -302,7 +302,8 @@ def large_strings_need_room():
     with Site(1, MEMORY) as site, site.program() as program:
         site.leave(1, 110 * MB)
         refuses_all(("SETBIT", "p:bits", 8 * size, 1), ("SETRANGE", "p:bits", size, "x"),
-                    ("BITFIELD", "p:bits", "SET", "u8", 8 * size, 1))
+                    ("BITFIELD", "p:bits", "SET", "u8", 8 * size, 1), ("BITFIELD", "p:bits", "SET", "u8", f"#{size}", 1))
+        expect(program.pipeline([("BITFIELD", "p:small", "SET", "u1", f"#{8 * MB}", 1), ("DEL", "p:small")]), [[0], 1])
         check(SHORT not in str(program.pipeline([("SETRANGE", "p:bits", 600 * MB, "x")])), "more memory would not help")
         site.leave(1, 220 * MB)
         wait_for("with room it is made", lambda: program.pipeline([("SETBIT", "p:bits", 8 * size, 1)]) == [0])

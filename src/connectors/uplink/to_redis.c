@@ -377,7 +377,7 @@ static bool describe_once(sk_receiver *receiver, sk_uplink_record *records, size
         stages[one->series] = !is_refused && reply->count == 1 ? EXISTS : UNSEEN;
         to->knows_words |= !is_refused;
         sk_slice why = sk_resp_item(reply, 3)->text;
-        if (sk_error_is(why, SK_ERROR_OVER_SHARE))
+        if (sk_error_is(why, SK_ERROR_OVER_SHARE) || sk_error_is(why, SK_ERROR_NO_NEW_SERIES))
             set_series_aside(receiver, one, (size_t)(records + count - one), why);
         if (!is_refused || sk_reply_failed_with(reply, SK_ERROR_FULL)) continue; // a full space may still take samples
         if (to->failure == SK_DELIVERY_NOT_NOW) return false;

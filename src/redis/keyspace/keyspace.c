@@ -327,6 +327,15 @@ static uint64_t offset_of(sk_slice text)
     return sk_number_parse(text, &offset) && offset > 0 ? (uint64_t)offset : 0;
 }
 
+// BITFIELD's #N counts fields of its type, such as u8. The bounds only keep the product from wrapping.
+static uint64_t bit_offset_of(sk_slice type, sk_slice offset)
+{
+    if (!type.size || !offset.size || offset.data[0] != '#') return offset_of(offset);
+    uint64_t bits = offset_of(sk_slice_make(type.data + 1, type.size - 1));
+    uint64_t index = offset_of(sk_slice_make(offset.data + 1, offset.size - 1));
+    return bits > 64 || index > UINT64_MAX / 64 ? UINT64_MAX : bits * index;
+}
+
 // About how long a string the command makes, even of a key that is absent.
 static uint64_t weight_of_offsets(const sk_command *command, size_t argc, const sk_slice *argv)
 {
@@ -335,9 +344,7 @@ static uint64_t weight_of_offsets(const sk_command *command, size_t argc, const 
     uint64_t weight = 0;
     for (size_t i = 4; command->run == sk_run_bitfield && i < argc; i++) {
         if (!sk_slice_equal_nocase(argv[i - 2], "set") && !sk_slice_equal_nocase(argv[i - 2], "incrby")) continue;
-        bool in_fields = argv[i].size && argv[i].data[0] == '#'; // of at most 8 bytes each
-        uint64_t bytes =
-            in_fields ? offset_of(sk_slice_make(argv[i].data + 1, argv[i].size - 1)) * 8 : offset_of(argv[i]) / 8;
+        uint64_t bytes = bit_offset_of(argv[i - 1], argv[i]) / 8;
         if (bytes > weight) weight = bytes;
     }
     return weight;

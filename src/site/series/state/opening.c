@@ -21,7 +21,7 @@ const char *sk_series_create_for(const sk_command_call *call, sk_slice key, cons
     if (sk_site_owns(call->keyspace, key, NULL)) return SK_ERR_SITE_KEY;
     // Without a device's presence, its values would hold through a loss.
     if (sk_ceiling_bars_new_series(call->keyspace) && !sk_text_begins(key, sk_slice_text(SK_PRESENCE_METRIC "{")))
-        return "ERR TSDB: no new series. The site is short of memory: delete keys, or give its machines more";
+        return SK_ERR_NO_NEW_SERIES;
     sk_slice writer = sk_call_is(call, 0, "ts.ingest") ? options->writer : sk_series_programs_account(call->keyspace);
     sk_series_payers_of_new(call->keyspace, labels, writer, &payers);
     if (call->context->level >= SK_LEVEL_5 && !call->context->within_share)
