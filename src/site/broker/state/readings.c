@@ -322,7 +322,7 @@ static void write_unreadable(payload_walk *all)
     sk_batch_head head = {.is_unreadable = true};
     // A blind link also tells the time of arrival, since the message may have waited for long.
     bool tells_time = link->is_blind || (link->level >= SK_LEVEL_6 && has_own_time);
-    if (tells_time && !all->twin.other_ms) head.unread_ms = all->time_ms;
+    if (tells_time && (!all->twin.other_ms || sk_twin_is_far_ahead(all->twin))) head.unread_ms = all->time_ms;
     if (link->is_blind && !has_own_time) head.timing = link->timing;
     // A time that is near the arrival is no stuck clock's, so it tells the order as well.
     else if (link->is_blind && all->time_ms + SK_SERIES_OLD_MS >= all->arrived_ms)

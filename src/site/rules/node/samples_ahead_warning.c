@@ -28,6 +28,14 @@ static uint64_t time_gone_by(const sk_hearing *hearing, const sk_rule *rule, con
     return is_next ? sk_rule_later(track.seen, newest) : track.seen;
 }
 
+// A plain rule that has gone back to a present reading judges each new one as it comes.
+static bool has_gone_back(const sk_hearing *hearing, const sk_rule *rule, const sk_watched_input *input)
+{
+    sk_rule_track track;
+    return sk_rule_is_of_series(rule) && sk_rule_track_get(hearing->own, rule->id, input->key, &track) &&
+           (track.flags & SK_TRACK_SET_BACK);
+}
+
 static bool is_well_ahead(const sk_hearing *hearing, const sk_rule_input *how, uint64_t time)
 {
     return time > hearing->now_ms + SK_RULE_AHEAD_MS && time <= hearing->now_ms + FORECAST_MAX_MS &&
@@ -77,8 +85,10 @@ static uint8_t choose(const sk_hearing *hearing, const sk_rule *rule, const sk_w
     if (newest <= hearing->now_ms + SK_RULE_NEAR_MS) return comes_ahead ? input->ahead_warning : NO_WARNING;
     bool follows = time >= newest || (memory->future.is_clocks && memory->future.count && how->reads_present);
     if (memory->future.has_lost_track) return input->ahead_warning ? input->ahead_warning : WAITS;
+    // In a mergeable space an old sample whose time comes can pass for a present reading, so none ends the warning.
+    if (!how->keyspace && memory->future.present && input->ahead_warning) return input->ahead_warning;
     if (may_start_early(hearing, rule, how, time) || (follows && input->ahead_warning == FOLLOWS)) return FOLLOWS;
-    if (follows) return NO_WARNING;
+    if (follows || has_gone_back(hearing, rule, input)) return NO_WARNING;
     // No warning begins beside the alarm of a series that is unknown, and none ends for it.
     bool is_known = input->verdict.knowledge == SK_KNOWN;
     if (input->ahead_warning != WAITS) return is_known && may_judge_late(hearing, input, how) ? WAITS : NO_WARNING;

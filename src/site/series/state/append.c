@@ -323,8 +323,13 @@ static bool append(appending *in, sk_command_call *call, bool is_linked)
         sk_batch_list_open(&list, call->argv[i + 1]);
         if (i == 1) writer = list.batch.head.writer;
         list.batch.head.writer = writer;
+        // Each series settles these for itself, and the next batch may share the head.
+        sk_batch_twin twin = list.batch.head.twin;
+        sk_batch_timing timing = list.batch.head.timing;
         if (!list.batch.head.is_rename) append_batch(in, i / 2, call->argv[i], &list.batch);
         else if (i == 1 && call->argc == 5) sk_copy_follow_key(&in->writes, call->argv[1], call->argv[3]);
+        list.batch.head.twin = twin;
+        list.batch.head.timing = timing;
     }
     sk_series_close(&in->writes);
     if (is_outermost) sk_appends_end(keyspace);
