@@ -156,8 +156,8 @@ static uint64_t string_of_request(const sk_keyspace *keyspace, const sk_command 
 static uint64_t string_of(const sk_keyspace *keyspace, sk_slice command)
 {
     sk_slice name;
-    const sk_command *row = sk_command_peek(command, &name, 1) ? sk_command_find(name) : NULL;
-    if (!row || !sk_ceiling_builds_string(row)) return 0; // most writes need not be read any further
+    const sk_command *found = sk_command_peek(command, &name, 1) ? sk_command_find(name) : NULL;
+    if (!found || !sk_ceiling_builds_string(found)) return 0; // most writes need not be read any further
     sk_request_read read;
     sk_request_read_begin(&read, command);
     uint64_t size = string_of_request(keyspace, read.request.command, read.request.argc, read.request.argv);
