@@ -469,7 +469,7 @@ void sim_computer_start(sim_computer *computer)
         sim_recorder_look(world->recorder, computer);
     }
     if (sk_node_is_marked(computer->node) && has_only_lost_power(world))
-        sim_world_fail(world, SIM_VERDICT_WRONG, "node %" PRIu32 " takes a power cut for damage to its log",
+        sim_world_fail(world, SIM_VERDICT_WRONG, "node %" PRIu32 " takes a power cut for damage to its files",
                        computer->id);
     uint64_t boot = sk_node_identity(computer->node)->boot;
     // Peers refuse an old boot number, so the operator restarts the node until it has caught up.

@@ -671,7 +671,7 @@ bool sk_node_outvoted(const sk_node *node, uint32_t *space, uint64_t *snapshot)
 
 bool sk_node_is_marked(const sk_node *node)
 {
-    return sk_wal_is_marked(node->engines.wal);
+    return sk_wal_is_marked(node->engines.wal) || sk_catalogue_cache_is_unmended(&node->spaces.cache);
 }
 
 bool sk_node_is_log_failing(const sk_node *node)

@@ -45,7 +45,8 @@ uint64_t sk_node_last_batch(const sk_node *node); // of its log, for sk_identity
 bool sk_node_outvoted(const sk_node *node, uint32_t *space, uint64_t *snapshot);
 
 const sk_identity *sk_node_identity(const sk_node *node); // with this start's boot
-// The log is marked as damaged, or would be after a power cut. The next start would not vote until it is refilled.
+// The log or the list of spaces is marked as damaged, or would be after a power cut. The next start would not vote
+// until it is refilled.
 bool sk_node_is_marked(const sk_node *node);
 // The host could not take a connection for want of descriptors: for INFO and status.
 void sk_node_lacks_descriptors(sk_node *node);

@@ -76,5 +76,10 @@ static inline bool sk_catalogue_cache_current(const sk_catalogue_cache *cache)
 {
     return cache->durable == cache->known.version;
 }
+// The damaged file has not been replaced yet, so the next start would give up the votes again.
+static inline bool sk_catalogue_cache_is_unmended(const sk_catalogue_cache *cache)
+{
+    return cache->damaged && (!cache->heard || !sk_catalogue_cache_current(cache));
+}
 
 #endif

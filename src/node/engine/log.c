@@ -103,8 +103,7 @@ static void try_log_again(sk_engines *engines)
 // on disk, only the mark of damage keeps them from voting as new ones.
 static bool is_refilled(const sk_engines *engines)
 {
-    const sk_catalogue_cache *cache = &engines->spaces->cache;
-    if (cache->damaged && (sk_catalogue_cache_lost(cache) || !sk_catalogue_cache_current(cache))) return false;
+    if (sk_catalogue_cache_is_unmended(&engines->spaces->cache)) return false;
     for (size_t i = 0; i < engines->spaces->count; i++) {
         const sk_engine *engine = sk_engine_of(engines->spaces->list[i]);
         if (engine->space.status.recovering) return false;
