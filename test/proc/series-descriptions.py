@@ -131,6 +131,9 @@ def patterns_reach_present_and_future_series(site):
               "far:new_temp": ("K", "", "auto"), "loose:air": ("Pa", "", "auto")}
     expect({key: listed[key] for key in wanted}, wanted)
     check("2=LOCK 3=UNLOCK" in shell(site, "series", "list", "lock", "--long"), "the table has no words")
+    site.call(1, "TS.CREATE", "price", "FORECAST", "yes")
+    expect([line.split()[-1] for line in shell(site, "series", "list", "price", "--long").splitlines()], ["FORECAST", "yes"])
+    site.call(1, "DEL", "price")
     expect(shell(site, "series", "list", "air_rh*"), "air_rh{room=a}\n")
     shell(site, "series", "set", "air*", "--hold", "900", code=64)
     shell(site, "series", "set", "nothing*", "--drop", code=1)

@@ -51,6 +51,26 @@ static json_t *row_of(const json_t *one)
     return row;
 }
 
+static bool is_forecast(const json_t *one)
+{
+    return sk_slice_equal(sk_slice_text(sk_ask_text(one, "forecast")), sk_slice_text("yes"));
+}
+
+// Few sites have forecasts, so their column is there only if it says something.
+static void print_table(const json_t *all)
+{
+    bool has_forecast = false;
+    for (size_t i = 0; i < json_array_size(all); i++) has_forecast |= is_forecast(json_array_get(all, i));
+    json_t *rows = json_pack("[[s, s, s, s, s, s]]", "SERIES", "TYPE", "UNIT", "HOLD", "TITLE", "WORDS");
+    if (has_forecast) json_array_append_new(json_array_get(rows, 0), json_string("FORECAST"));
+    for (size_t i = 0; i < json_array_size(all); i++) {
+        json_t *row = row_of(json_array_get(all, i));
+        if (has_forecast) json_array_append_new(row, json_string(is_forecast(json_array_get(all, i)) ? "yes" : ""));
+        json_array_append_new(rows, row);
+    }
+    sk_output_table(rows);
+}
+
 bool sk_series_is_gone(const sk_resp_value *reply)
 {
     return reply->type == SK_RESP_FAILURE && sk_slice_equal(reply->text, sk_slice_text(SK_ERR_NO_SERIES));
@@ -69,10 +89,6 @@ void sk_series_print_descriptions(sk_server *server, const sk_word_list *keys, b
         }
     }
     if (!server->code && wants_json) sk_output_json(all);
-    if (!server->code && !wants_json) {
-        json_t *rows = json_pack("[[s, s, s, s, s, s]]", "SERIES", "TYPE", "UNIT", "HOLD", "TITLE", "WORDS");
-        for (size_t i = 0; i < json_array_size(all); i++) json_array_append_new(rows, row_of(json_array_get(all, i)));
-        sk_output_table(rows);
-    }
+    if (!server->code && !wants_json) print_table(all);
     json_decref(all);
 }

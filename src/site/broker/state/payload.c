@@ -5,8 +5,8 @@
 #include "base/text.h"
 #include "base/time_zone.h"
 
-// Clocks that have not been set begin in 1970, 1980 or 2000. Tomorrow's prices and forecasts are no mistake.
-static const int64_t year_2001_ms = INT64_C(978307200000), ahead_ms_max = INT64_C(48) * 3600 * 1000;
+// Clocks that have not been set begin in 1970, 1980 or 2000.
+static const int64_t year_2001_ms = INT64_C(978307200000);
 // A guess is only a lower bound, and a site may have been off for a season. A clock with the wrong year is beyond this.
 static const int64_t ahead_of_guess_ms_max = INT64_C(360) * 24 * 3600 * 1000;
 
@@ -113,7 +113,7 @@ static int64_t choose(sk_tz_times times, int64_t arrival_ms, sk_link_present pre
 static const char *check_ahead(int64_t ms, uint64_t arrival_ms, sk_link_present present)
 {
     uint64_t now_ms = present.now_ms > arrival_ms ? present.now_ms : arrival_ms;
-    uint64_t limit_ms = now_ms + (uint64_t)(present.is_guess ? ahead_of_guess_ms_max : ahead_ms_max);
+    uint64_t limit_ms = now_ms + (uint64_t)(present.is_guess ? ahead_of_guess_ms_max : SK_FAR_AHEAD_MS);
     if (arrival_ms < (uint64_t)year_2001_ms || (uint64_t)ms <= limit_ms) return NULL;
     return present.is_guess ? "its time is more than 360 days ahead of the site's guess"
                             : "its time is more than two days ahead";

@@ -33,14 +33,14 @@ typedef struct payload_walk {
     const sk_readings_link *link;
     uint64_t time_ms, arrived_ms;
     sk_batch_twin twin;
-    size_t count, unreadable_count;
-    const char *loss;                           // why some or all of the payload gave no sample
-    bool has_comma;                             // in a value that would have given one
-    sk_slice dropped;                           // the first word that gave no sample, with its name
-    size_t label_count, taken_count;            //
-    label *labels;                              // of the whole message; room for LABELS_MAX
-    const uint8_t *taken[1 + SK_LINK_TAGS_MAX]; // values in the payload that are its time, or labels
-    sk_slice path[SK_FIELD_DEPTH_MAX];          // of the value that is being visited
+    size_t count, unreadable_count, forecast_count; // the last only if the time is far ahead
+    const char *loss;                               // why some or all of the payload gave no sample
+    bool has_comma;                                 // in a value that would have given one
+    sk_slice dropped;                               // the first word that gave no sample, with its name
+    size_t label_count, taken_count;                //
+    label *labels;                                  // of the whole message; room for LABELS_MAX
+    const uint8_t *taken[1 + SK_LINK_TAGS_MAX];     // values in the payload that are its time, or labels
+    sk_slice path[SK_FIELD_DEPTH_MAX];              // of the value that is being visited
     sk_buffer path_rooms[SK_FIELD_DEPTH_MAX], tag_rooms[SK_LINK_TAGS_MAX], key, mended, description, batch;
     sk_buffer denied; // the sized keys of series whose fields have no number, by the message's shape
     size_t parents_depth, member_steps;
@@ -284,11 +284,22 @@ static void write_batch(payload_walk *all, size_t depth, double value, sk_slice 
     sk_write_sized(&all->out->words, sk_buffer_slice(&all->batch));
 }
 
-static bool has_series(const payload_walk *all)
+static bool get_series(const payload_walk *all, sk_series *out)
 {
     sk_series_store store = sk_series_store_of(all->link->keyspace);
     all->out->work++;
-    return sk_series_get(&store, sk_buffer_slice(&all->key), &(sk_series){0});
+    return sk_series_get(&store, sk_buffer_slice(&all->key), out);
+}
+
+static bool has_series(const payload_walk *all)
+{
+    return get_series(all, &(sk_series){0});
+}
+
+static bool is_forecast(const payload_walk *all)
+{
+    sk_series series;
+    return all->link->keyspace && get_series(all, &series) && sk_description_is_forecast(series.description);
 }
 
 static void add(payload_walk *all, size_t depth, const field_choice *chosen, double value, sk_slice word)
@@ -305,6 +316,7 @@ static void add(payload_walk *all, size_t depth, const field_choice *chosen, dou
     }
     if (all->link->level >= SK_LEVEL_4 && has_key(all))
         all->loss = "two of its fields go to one series: tell them apart with FIELD ... AS, or SEPARATOR";
+    all->forecast_count += sk_twin_is_far_ahead(all->twin) && is_forecast(all);
     if (!all->count++) sk_buffer_reserve(&all->out->words, WORDS_RESERVED);
     sk_write_sized(&all->out->words, sk_buffer_slice(&all->key));
     write_batch(all, depth, value, word);
@@ -615,6 +627,9 @@ bool sk_readings_init(sk_readings *readings, const sk_readings_link *link, const
     readings->has_only_words = all.count == all.unreadable_count;
     readings->has_only_nulls = all.has_null && !all.has_text;
     readings->is_whole = !all.loss && (all.count || !payload.size);
+    // A time far ahead is in no doubt if all samples keep it.
+    if (all.forecast_count && all.forecast_count == all.count - all.unreadable_count)
+        readings->news = (sk_link_news){0};
     if (all.loss)
         readings->news =
             (sk_link_news){all.has_comma ? SK_LINK_COMMAS : SK_LINK_UNREAD, .reason = sk_slice_text(all.loss)};

@@ -48,11 +48,12 @@ typedef struct sk_batch_twin {
     bool is_live;     // the samples have arrived at about the later of the two
 } sk_batch_twin;
 
-#define SK_TWIN_MAX_MS (INT64_C(360) * 24 * 3600 * 1000)
+#define SK_FAR_AHEAD_MS (INT64_C(48) * 3600 * 1000) // tomorrow's prices are no mistake, even if undeclared
+#define SK_TWIN_MAX_MS  (INT64_C(360) * 24 * 3600 * 1000)
 
 static inline bool sk_twin_is_far_ahead(sk_batch_twin twin)
 {
-    return twin.other_ms > INT64_C(48) * 3600 * 1000;
+    return twin.other_ms > SK_FAR_AHEAD_MS;
 }
 
 enum { SK_BATCH_NESTING_MAX = 127 };
