@@ -142,10 +142,13 @@ sk_payload_time sk_payload_time_of(const sk_readings_link *link, sk_slice text, 
         return time;
     }
     // Only the series knows whether it is a forecast.
+    int64_t repeat_ms = time.twin.other_ms; // of two times ahead, the earlier was chosen
     time = unknown(SK_LINK_UNTIMED, reason);
     if (link->present.now_ms && ms - (int64_t)arrival_ms <= SK_TWIN_MAX_MS) {
-        time.twin.other_ms = ms - (int64_t)arrival_ms;
-        time.reason = "its time is more than two days ahead, which only a declared forecast takes";
+        time.twin = (sk_batch_twin){ms - (int64_t)arrival_ms, .repeat_ms = (uint32_t)repeat_ms};
+        time.reason = repeat_ms
+                          ? "its time is more than two days ahead, in the hour that the end of summer time repeats"
+                          : "its time is more than two days ahead, which only a declared forecast takes";
     }
     return time;
 }

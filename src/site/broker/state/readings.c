@@ -334,7 +334,8 @@ static void write_unreadable(payload_walk *all)
     sk_batch_head head = {.is_unreadable = true};
     // A blind link also tells the time of arrival, since the message may have waited for long.
     bool tells_time = link->is_blind || (link->level >= SK_LEVEL_6 && has_own_time);
-    if (tells_time && (!all->twin.other_ms || sk_twin_is_far_ahead(all->twin))) head.unread_ms = all->time_ms;
+    if (sk_twin_is_far_ahead(all->twin)) head.twin = all->twin;
+    if (tells_time && (!all->twin.other_ms || head.twin.other_ms)) head.unread_ms = all->time_ms;
     if (link->is_blind && !has_own_time) head.timing = link->timing;
     // A time that is near the arrival is no stuck clock's, so it tells the order as well.
     else if (link->is_blind && all->time_ms + SK_SERIES_OLD_MS >= all->arrived_ms)
@@ -627,8 +628,8 @@ bool sk_readings_init(sk_readings *readings, const sk_readings_link *link, const
     readings->has_only_words = all.count == all.unreadable_count;
     readings->has_only_nulls = all.has_null && !all.has_text;
     readings->is_whole = !all.loss && (all.count || !payload.size);
-    // A time far ahead is in no doubt if all samples keep it.
-    if (all.forecast_count && all.forecast_count == all.count - all.unreadable_count)
+    // A time far ahead is in no doubt if all samples keep it, and it comes only once.
+    if (all.forecast_count && !all.twin.repeat_ms && all.forecast_count == all.count - all.unreadable_count)
         readings->news = (sk_link_news){0};
     if (all.loss)
         readings->news =

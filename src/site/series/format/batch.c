@@ -77,6 +77,7 @@ static void write_flags(sk_buffer *out, uint8_t flags, const sk_batch_head *head
     if (twin.other_ms) {
         sk_write_u8(out, TIMING_TWIN);
         sk_write_varint(out, sk_zigzag((uint64_t)twin.other_ms) << 2 | (twin.is_live ? 2u : 0) | (timing.step_ms != 0));
+        if (sk_twin_is_far_ahead(twin)) sk_write_varint(out, twin.repeat_ms);
     }
     if (!timing.step_ms) return;
     if (stamp.time_ms) {
@@ -108,7 +109,10 @@ static bool read_timing(sk_reader *reader, sk_batch_head *out)
     if (timing == TIMING_TWIN) {
         uint64_t code = sk_read_varint(reader);
         if (!(code >> 2) || code >> 2 > 2 * SK_TWIN_MAX_MS) return false;
-        out->twin = (sk_batch_twin){(int64_t)sk_unzigzag(code >> 2), code & 2};
+        out->twin = (sk_batch_twin){(int64_t)sk_unzigzag(code >> 2), .is_live = code & 2};
+        uint64_t repeat_ms = sk_twin_is_far_ahead(out->twin) ? sk_read_varint(reader) : 0;
+        if (repeat_ms > UINT32_MAX) return false;
+        out->twin.repeat_ms = (uint32_t)repeat_ms;
         if (!(code & 1)) return !basis;
         timing = sk_read_u8(reader);
     } else if (timing == TIMING_STAMPED && read_stamp(reader, &out->stamp)) {

@@ -44,8 +44,9 @@ typedef struct sk_batch_stamp {
 // between the two (site/series/state/repeated_hour.h). A mergeable one takes the samples' times with their timing.
 // Or they have brought a time so far ahead that only a declared forecast takes it in place of their arrival.
 typedef struct sk_batch_twin {
-    int64_t other_ms; // from a sample's time to the other that it may mean; 0: there is none
-    bool is_live;     // the samples have arrived at about the later of the two
+    int64_t other_ms;   // from a sample's time to the other that it may mean; 0: there is none
+    bool is_live;       // the samples have arrived at about the later of the two
+    uint32_t repeat_ms; // a time far ahead comes again so much later; 0: it does not
 } sk_batch_twin;
 
 #define SK_FAR_AHEAD_MS (INT64_C(48) * 3600 * 1000) // tomorrow's prices are no mistake, even if undeclared

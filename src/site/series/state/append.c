@@ -14,6 +14,7 @@
 #include "site/series/state/describe.h"
 #include "site/series/state/downsample.h"
 #include "site/series/state/ending.h"
+#include "site/series/state/forecast_null.h"
 #include "site/series/state/free_time.h"
 #include "site/series/state/gap_transfer.h"
 #include "site/series/state/opening.h"
@@ -221,16 +222,17 @@ static const char *open_batch(appending *in, sk_slice key, sk_batch_head *head)
     return error;
 }
 
-// A null that has waited is out of date once a later reading is stored. The times of a burst run a little ahead.
-static bool was_passed(sk_series_writes *writes, sk_slice key, const sk_batch_head *unreadable)
+static bool is_about_other_time(sk_series_writes *writes, sk_slice key, const sk_batch_head *unreadable)
 {
     enum { AHEAD_MS = 1000 };
     sk_series series;
-    if (!unreadable->timing.step_ms || !unreadable->unread_ms) return false;
     sk_series_close(writes);
     sk_series_store store = sk_series_store_of(writes->keyspace);
-    return sk_series_get(&store, key, &series) && unreadable->unread_ms + AHEAD_MS < series.newest.time &&
-           series.newest.time <= writes->wall_ms;
+    if (!sk_series_get(&store, key, &series)) return false;
+    if (sk_is_slot_left_out(&series, unreadable, writes->wall_ms)) return true;
+    // A null that has waited is out of date once a later reading is stored. The times of a burst run a little ahead.
+    return unreadable->timing.step_ms && unreadable->unread_ms &&
+           unreadable->unread_ms + AHEAD_MS < series.newest.time && series.newest.time <= writes->wall_ms;
 }
 
 static void note_nesting(sk_series *series, uint8_t nesting)
@@ -250,7 +252,7 @@ static void append_batch(appending *in, size_t index, sk_slice key, sk_batch *ba
         return;
     }
     if (head->is_unreadable) {
-        if (was_passed(writes, key, head)) return;
+        if (is_about_other_time(writes, key, head)) return;
         tell(writes, key, SK_SERIES_UNREADABLE, head->unread_ms);
         sk_stamp_note_gap(writes->keyspace, key);
         return;

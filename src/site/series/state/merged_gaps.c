@@ -7,6 +7,7 @@
 #include "site/series/format/description.h"
 #include "site/series/format/origin.h"
 #include "site/series/state/events.h"
+#include "site/series/state/forecast_null.h"
 #include "site/series/state/slices.h"
 
 typedef struct series_marks {
@@ -125,7 +126,7 @@ static uint64_t brought_time(const sk_series *series, series_marks *marks, uint6
 
 bool sk_merged_gap_begin(const sk_series *series, const sk_batch_head *unreadable, uint64_t wall_ms, sk_sample *mark)
 {
-    if (!holds_for_ever(series)) return false;
+    if (!holds_for_ever(series) || sk_is_slot_left_out(series, unreadable, wall_ms)) return false;
     series_marks marks;
     marks_init(&marks, series);
     sk_open_gap gap = open_gap_of(series, &marks);

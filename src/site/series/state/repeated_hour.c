@@ -1,5 +1,7 @@
 #include "site/series/state/repeated_hour.h"
 
+#include "base/numbers.h"
+
 // The time from the sample before. 0: there is none.
 static uint64_t step_to(sk_series_writer *writer, uint64_t time)
 {
@@ -28,9 +30,12 @@ static bool was_due(sk_series_writer *writer, uint64_t last, uint64_t time)
 
 uint64_t sk_repeated_hour_choose(sk_series_writer *writer, sk_batch_twin twin, sk_sample sample)
 {
+    if (sk_twin_is_far_ahead(twin)) {
+        sample.time = sk_min(sample.time + (uint64_t)twin.other_ms, SK_TIME_MAX);
+        twin = (sk_batch_twin){.other_ms = twin.repeat_ms};
+    }
     uint64_t other = sample.time + (uint64_t)twin.other_ms;
-    if (other > SK_TIME_MAX) return sample.time;
-    if (sk_twin_is_far_ahead(twin)) return other;
+    if (other == sample.time || other > SK_TIME_MAX) return sample.time;
     uint64_t early = twin.other_ms < 0 ? other : sample.time, late = twin.other_ms < 0 ? sample.time : other;
     sk_sample last;
     if (!sk_series_writer_last_until(writer, late, &last)) return twin.is_live ? late : early;
