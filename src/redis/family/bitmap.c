@@ -1,4 +1,5 @@
 // Strings as arrays of bits. Bit 0 is the most significant bit of the first byte.
+#include "data/draft.h"
 #include "redis/arguments.h"
 #include "resp/number.h"
 #include "redis/table.h"
@@ -34,25 +35,23 @@ static bool parse_offset(sk_command_call *call, size_t index, unsigned width, ui
     return true;
 }
 
-// A copy of the string with at least so many bits, in the key space's scratch buffer. NULL: too long; replied.
-static sk_buffer *begin_edit(sk_command_call *call, sk_slice old, uint64_t bits)
+// Opens a copy of the string with at least so many bits. False: too long; replied.
+static bool begin_edit(sk_command_call *call, sk_slice old, uint64_t bits, sk_draft *copy)
 {
-    sk_buffer *copy = &call->keyspace->scratch;
     size_t size = (size_t)((bits + 7) / 8), more = size > old.size ? size - old.size : 0;
-    if (!sk_call_may_grow(call, old.size, more, more)) return NULL;
+    if (!sk_call_may_grow(call, old.size, more, more)) return false;
     sk_collection_charge(call, 0, old.size);
-    sk_buffer_clear(copy);
-    memset(sk_buffer_reserve(copy, old.size + more) + old.size, 0, more);
-    sk_buffer_append_slice(copy, old);
-    copy->size += more;
-    return copy;
+    sk_draft_open(copy, old, size);
+    copy->value.tag = SK_FORM_RAW;
+    return true;
 }
 
-static void end_edit(sk_command_call *call, const sk_value *old, const sk_buffer *copy)
+static void end_edit(sk_command_call *call, const sk_value *old, sk_draft *copy)
 {
-    sk_value value = {.bytes = sk_buffer_slice(copy), .meta = old->meta, .tag = SK_FORM_RAW};
-    if (old->tag != value.tag || !sk_slice_equal(old->bytes, value.bytes))
-        sk_keyspace_put(call->keyspace, call->argv[1], value);
+    copy->value.meta = old->meta;
+    if (old->tag != copy->value.tag || !sk_slice_equal(old->bytes, copy->value.bytes))
+        sk_keyspace_put(call->keyspace, call->argv[1], copy->value);
+    sk_draft_close(copy);
 }
 
 void sk_run_getbit(sk_command_call *call)
@@ -73,11 +72,11 @@ void sk_run_setbit(sk_command_call *call)
         return;
     }
     if (sk_call_string(call, call->argv[1], &old) == SK_WRONG) return;
-    sk_buffer *copy = begin_edit(call, old.bytes, at + 1);
-    if (!copy) return;
+    sk_draft copy;
+    if (!begin_edit(call, old.bytes, at + 1, &copy)) return;
     sk_reply_integer(&call->reply, (int64_t)get_bits(old.bytes, at, 1));
-    set_bits(copy->data, at, 1, sk_call_is(call, 3, "1"));
-    end_edit(call, &old, copy);
+    set_bits(copy.data, at, 1, sk_call_is(call, 3, "1"));
+    end_edit(call, &old, &copy);
 }
 
 // ---- BITFIELD ----
@@ -133,10 +132,10 @@ static int64_t get_field(sk_slice bytes, const field_step *step)
     return (int64_t)((get_bits(bytes, step->offset, step->width) ^ sign) - sign);
 }
 
-static void change_field(sk_reply *reply, sk_buffer *bytes, const field_step *step)
+static void change_field(sk_reply *reply, sk_draft *copy, const field_step *step)
 {
     int64_t max = (int64_t)(((uint64_t)1 << (step->width - step->is_signed)) - 1), min = step->is_signed ? -max - 1 : 0;
-    int64_t old = get_field(sk_buffer_slice(bytes), step), result;
+    int64_t old = get_field(copy->value.bytes, step), result;
     bool sets = step->kind == STEP_SET;
     if (__builtin_add_overflow(sets ? 0 : old, step->operand, &result) || result < min || result > max) {
         if (step->overflow == OVERFLOW_FAIL) {
@@ -146,8 +145,8 @@ static void change_field(sk_reply *reply, sk_buffer *bytes, const field_step *st
         // Redis takes a negative value for an unsigned field as a very large one.
         if (step->overflow == OVERFLOW_SATURATE) result = step->operand > 0 || (sets && !step->is_signed) ? max : min;
     }
-    set_bits(bytes->data, step->offset, step->width, (uint64_t)result);
-    sk_reply_integer(reply, sets ? old : get_field(sk_buffer_slice(bytes), step));
+    set_bits(copy->data, step->offset, step->width, (uint64_t)result);
+    sk_reply_integer(reply, sets ? old : get_field(copy->value.bytes, step));
 }
 
 // Also BITFIELD_RO. The steps are parsed twice: nothing may change before all of them are known to be good.
@@ -167,16 +166,16 @@ void sk_run_bitfield(sk_command_call *call)
         return;
     }
     if (sk_call_string(call, call->argv[1], &old) == SK_WRONG) return;
-    sk_buffer *copy = written_end ? begin_edit(call, old.bytes, written_end) : NULL;
-    if (written_end && !copy) return;
+    sk_draft copy;
+    if (written_end && !begin_edit(call, old.bytes, written_end, &copy)) return;
     sk_reply_array(&call->reply, replies);
     step.overflow = OVERFLOW_WRAP;
     for (size_t at = 2; at < call->argc && parse_step(call, &at, &step);) {
-        if (step.kind >= STEP_SET) change_field(&call->reply, copy, &step);
+        if (step.kind >= STEP_SET) change_field(&call->reply, &copy, &step);
         if (step.kind == STEP_GET)
-            sk_reply_integer(&call->reply, get_field(copy ? sk_buffer_slice(copy) : old.bytes, &step));
+            sk_reply_integer(&call->reply, get_field(written_end ? copy.value.bytes : old.bytes, &step));
     }
-    if (copy) end_edit(call, &old, copy);
+    if (written_end) end_edit(call, &old, &copy);
 }
 
 // ---- Counting and searching ----
@@ -304,16 +303,16 @@ void sk_run_bitop(sk_command_call *call)
     }
     if (!measure_sources(call, &shortest, &longest)) return;
     if (longest) {
-        sk_buffer *result = begin_edit(call, (sk_slice){0}, (uint64_t)longest * 8);
+        sk_draft result;
         sk_value value;
-        if (!result) return;
-        if (operation == AND || operation == NOT) memset(result->data, 0xff, shortest);
+        if (!begin_edit(call, (sk_slice){0}, (uint64_t)longest * 8, &result)) return;
+        if (operation == AND || operation == NOT) memset(result.data, 0xff, shortest);
         for (size_t i = 3; i < call->argc; i++) {
             if (sk_call_string(call, call->argv[i], &value))
-                combine(operation, result->data, value.bytes.data, value.bytes.size);
+                combine(operation, result.data, value.bytes.data, value.bytes.size);
         }
-        sk_keyspace_put(call->keyspace, call->argv[2],
-                        (sk_value){.bytes = sk_buffer_slice(result), .tag = SK_FORM_RAW});
+        sk_keyspace_put(call->keyspace, call->argv[2], result.value);
+        sk_draft_close(&result);
     } else {
         sk_keyspace_remove(call->keyspace, call->argv[2]);
     }

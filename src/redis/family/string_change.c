@@ -1,4 +1,5 @@
 // Strings: parts of them, and numbers in them. What changes a value keeps its deadline.
+#include "data/draft.h"
 #include "redis/keyspace/data.h"
 #include "resp/number.h"
 #include "redis/table.h"
@@ -7,6 +8,19 @@ static void put_changed(sk_command_call *call, sk_slice bytes, uint64_t deadline
 {
     sk_value value = {.bytes = bytes, .meta = deadline, .tag = (uint8_t)(SK_TYPE_STRING | form)};
     sk_keyspace_put(call->keyspace, call->argv[1], value);
+}
+
+// Replies the new length.
+static void write_part(sk_command_call *call, const sk_value *old, size_t begin, sk_slice part)
+{
+    sk_draft copy;
+    sk_draft_open(&copy, old->bytes, begin + part.size);
+    if (part.size) memcpy(copy.data + begin, part.data, part.size);
+    copy.value.meta = old->meta;
+    copy.value.tag = SK_TYPE_STRING | SK_FORM_RAW;
+    sk_keyspace_put(call->keyspace, call->argv[1], copy.value);
+    sk_reply_integer(&call->reply, (int64_t)copy.value.bytes.size);
+    sk_draft_close(&copy);
 }
 
 void sk_run_append(sk_command_call *call)
@@ -21,13 +35,7 @@ void sk_run_append(sk_command_call *call)
         return;
     }
     if (!sk_call_may_grow(call, old.bytes.size, more.size, 0)) return;
-    sk_buffer *value = &call->keyspace->scratch;
-    sk_buffer_clear(value);
-    sk_buffer_reserve(value, old.bytes.size + more.size);
-    sk_buffer_append_slice(value, old.bytes);
-    sk_buffer_append_slice(value, more);
-    put_changed(call, sk_buffer_slice(value), old.meta, SK_FORM_RAW);
-    sk_reply_integer(&call->reply, (int64_t)value->size);
+    write_part(call, &old, old.bytes.size, more);
 }
 
 void sk_run_setrange(sk_command_call *call)
@@ -50,16 +58,7 @@ void sk_run_setrange(sk_command_call *call)
     uint64_t gap = begin > old.bytes.size ? begin - old.bytes.size : 0;
     bool within = old.bytes.size > begin && old.bytes.size - begin > part.size;
     if (!sk_call_may_grow(call, within ? old.bytes.size : begin, within ? 0 : part.size, gap)) return;
-    sk_buffer *value = &call->keyspace->scratch;
-    sk_buffer_clear(value);
-    size_t end = (size_t)begin + part.size;
-    size_t size = end > old.bytes.size ? end : old.bytes.size;
-    uint8_t *at = sk_buffer_reserve(value, size);
-    if (old.bytes.size) memcpy(at, old.bytes.data, old.bytes.size);
-    memset(at + old.bytes.size, 0, size - old.bytes.size);
-    memcpy(at + begin, part.data, part.size);
-    put_changed(call, sk_slice_make(at, size), old.meta, SK_FORM_RAW);
-    sk_reply_integer(&call->reply, (int64_t)size);
+    write_part(call, &old, (size_t)begin, part);
 }
 
 void sk_run_getrange(sk_command_call *call)
