@@ -171,13 +171,17 @@ static void write_cancelled(const sk_eval_run *run, bool in_transaction, sk_buff
 }
 
 // For a cancelled run that could be ordered as it came. A write that is too large to be tried must not escape an
-// administrator's account, so its error stands.
-static bool lacks_memory(const sk_eval_run *run, sk_slice request)
+// administrator's account, so its error stands. For anybody else it is judged by what it may make.
+static bool lacks_memory(sk_eval_run *run, sk_slice request)
 {
-    sk_slice error = sk_buffer_slice(&run->error);
-    if (sk_slice_equal(error, sk_slice_text("-" SK_ERR_CEILING "\r\n"))) return true;
-    return run->setup->is_charged && !sk_is_locked_reply(error) && sk_ceiling_is_exceeded(run->keyspace, 0) &&
-           sk_ceiling_concerns(run->keyspace, request);
+    const sk_eval_setup *setup = run->setup;
+    sk_slice error = sk_buffer_slice(&run->error), refusal = sk_slice_text("-" SK_ERR_CEILING "\r\n");
+    if (sk_slice_equal(error, refusal)) return true;
+    if (sk_is_locked_reply(error) || !sk_ceiling_concerns(run->keyspace, request)) return false;
+    if (setup->is_charged && sk_ceiling_is_exceeded(run->keyspace, 0)) return true;
+    if (!setup->growth_max || sk_ceiling_growth(run->keyspace, request) <= setup->growth_max) return false;
+    sk_buffer_set(&run->error, refusal);
+    return true;
 }
 
 // The fork must do the same deferred work as the replicas, once for each entry: a hash exists until its last expired

@@ -286,7 +286,7 @@ def changes_in_place_share_commits(site):
 
 
 def large_strings_need_room():
-    """Programs hold nothing at first. A change takes twice the length of its string."""
+    """Programs hold nothing at first. The leader wants more than twice the length of a string."""
     def is_refused(*commands):
         reply = program.pipeline(commands)[-1]
         check(isinstance(reply, RespError) and SHORT in str(reply), f"{commands}: {reply}")
@@ -313,6 +313,42 @@ def large_strings_need_room():
         expect(program.call("BITFIELD", "p:bits", "GET", "u8", 0), [0])
         site.leave(1, 220 * MB)
         wait_for("with room it is changed", lambda: program.pipeline([("SETBIT", "p:bits", 1, 1)]) == [0])
+
+
+def a_follower_builds_a_string_once():
+    size = 40 * MB
+    with Site(3, MEMORY) as site:
+        leader = site.leader()
+        follower = max({1, 2, 3} - {leader})
+        with site.program(0, leader) as program:
+            for number, edit in enumerate((("SETBIT", "p:bits", 8 * size, 1), ("SETRANGE", "p:bits", 1, "x"), ("APPEND", "p:bits", "x"),
+                                           ("BITFIELD", "p:bits", "SET", "u8", 0, 1))):
+                site.leave(follower, size * 3 // 2)
+                program.call(*edit)
+                expect(site.call(follower, "INCR", "applied"), number + 1)
+            site.leave(follower, size // 2)
+            program.call("APPEND", "p:bits", "x")
+            expect(site.processes[follower].wait(60), 71)
+            check("out of memory" in site.log(follower) and "give the node more memory" in site.log(follower), "it does not say why")
+            program.call("APPEND", "p:bits", "x")
+
+
+def what_cannot_be_tried_is_weighed():
+    def across(count):
+        made = [("SETRANGE", f"p:made{n}", 3 * MB, "x") for n in range(count)]
+        return program.pipeline([("MULTI",), *made, ("SELECT", 1), *made, ("SELECT", 0), ("EXEC",)])[-1]
+
+    with Site(1, MEMORY) as site, site.program() as program:
+        program.pipeline([("SADD", "p:set", *(f"{n:0500}" for n in range(first, first + 1000))) for first in range(0, 60_000, 1000)])
+        program.pipeline([("SELECT", 1), ("SET", "p:a", 1), ("SELECT", 0)])
+        site.leave(1, 140 * MB)
+        time.sleep(1.1)  # it looks at least once a second
+        site.call(1, "PING")
+        check(SHORT in str(across(30)), "a transaction across spaces makes more than is free")
+        check(has_no_error(across(1)), "a small one is refused")
+        check(SHORT in str(program.pipeline([("SUNIONSTORE", "p:copy", "p:set")])), "a long command makes more than a request may")
+        site.leave(1, 400 * MB)
+        wait_for("with room it is made", lambda: program.pipeline([("SUNIONSTORE", "p:copy", "p:set")]) == [60_000])
 
 
 def first_values_are_bounded():
@@ -411,6 +447,8 @@ def main():
     only_the_leaking_function_is_stopped()
     short_commands_make_large_values()
     large_strings_need_room()
+    a_follower_builds_a_string_once()
+    what_cannot_be_tried_is_weighed()
     first_values_are_bounded()
     what_cannot_be_charged()
     new_series_leave_the_reserve()

@@ -72,8 +72,8 @@ static uint64_t weight_of(const sk_space *space, const sk_envelope *envelope)
     return keyspace ? sk_ceiling_growth(keyspace, envelope->command) : 0;
 }
 
-// A string is built in a buffer, which may be half as long again, and is then stored. The host is asked anew: the
-// command before may have taken as much, and an idle node has not looked for long.
+// A string is built once. The rest is a margin for members that have less free, and for loading it from a snapshot. The
+// host is asked anew: the command before may have taken as much, and an idle node has not looked for long.
 static bool has_memory_for_string(const sk_space *space, uint64_t size)
 {
     const sk_engines *all = sk_engine_of(space)->all;
@@ -130,12 +130,20 @@ static bool must_be_tried(const sk_space *space, const sk_envelope *envelope)
     return keyspace && (is_heavy || is_charged) && sk_ceiling_concerns(keyspace, envelope->command);
 }
 
+// A part of a transaction across spaces is not tried, so it is judged by what it may make. Every space may have one.
+static bool prepares_too_much(const sk_space *space, const sk_envelope *envelope)
+{
+    return builds_too_much(space, envelope) ||
+           (weight_of(space, envelope) * space->all->count > sk_engine_of(space)->all->growth_max &&
+            sk_ceiling_concerns(sk_keyspace_of(space->machine), envelope->command));
+}
+
 // True: space->reply has the error.
 static bool is_refused_for_memory(sk_space *space, const sk_envelope *envelope)
 {
     sk_commit_step step;
     if (sk_is_transaction(envelope->command) && sk_commit_step_read(envelope->command, &step) &&
-        step.kind == SK_STEP_PREPARE && builds_too_much(space, envelope)) { // any other request is tried
+        step.kind == SK_STEP_PREPARE && prepares_too_much(space, envelope)) {
         sk_buffer_set(&space->reply,
                       sk_slice_text("-EXECABORT Transaction discarded because of: " SK_ERR_CEILING "\r\n"));
         return true;
