@@ -24,6 +24,7 @@ ELSEWHERE |= {"certificate_expiring", "certificate_refused"}  # 57-tls
 ELSEWHERE |= {"old_ca_unusable"}  # tls-replacement
 ELSEWHERE |= {"replicas_differ", "voter_absent"}  # 73-repair, 74-witness
 ELSEWHERE |= {"log_pinned"}  # 74-missing-spaces
+ELSEWHERE |= {"memory_low"}  # memory-warnings
 ELSEWHERE |= {"at_risk"}  # health-at-risk
 ELSEWHERE |= {"mqtt_dropping"}  # mqtt-broker
 ELSEWHERE |= {"rule_failing"}  # rules-windows

@@ -5,6 +5,7 @@
 #include "base/byte_size.h"
 #include "base/numbers.h"
 #include "base/words.h"
+#include "kit/ask.h"
 #include "kit/view.h"
 
 static sk_slice given(const sk_arguments *arguments, const char *option)
@@ -79,4 +80,25 @@ bool sk_consent_to_bounds(sk_server *server, const sk_arguments *arguments, int 
     (void)snprintf(what + used, sizeof what - used, "%sup to %s of the space's %s of keys", going ? ", and " : "",
                    sk_view_bytes(part, sizeof part, evicted), sk_view_bytes(whole, sizeof whole, memory));
     return sk_consent_to_lose(arguments, what, figures, code);
+}
+
+// Only the node that has answered is sure to know of the change. It is made, so a refused report is no failure.
+void sk_warn_of_bounds(sk_server *server, const sk_arguments *arguments)
+{
+    bool adds = sk_slice_equal_nocase(sk_slice_text(arguments->list[0]), "create");
+    if (!adds && !given(arguments, "memory-max").size) return;
+    if (sk_server_ask(server, (const char *const[]){"NODE", "REPORT", NULL})) {
+        server->code = 0;
+        return;
+    }
+    json_t *report = json_loadb((const char *)server->reply->text.data, server->reply->text.size, 0, NULL), *node, *row;
+    for (size_t i = 0; (node = json_array_get(json_object_get(report, "nodes"), i)); i++) {
+        if (sk_ask_number(node, "id") != sk_ask_number(report, "self")) continue;
+        const json_t *advice = json_object_get(json_object_get(json_object_get(node, "report"), "health"), "advice");
+        for (size_t k = 0; (row = json_array_get(advice, k)); k++) {
+            if (!strcmp(sk_ask_text(row, "name"), "memory"))
+                fprintf(stderr, "skein space: %s\n", sk_ask_text(row, "text"));
+        }
+    }
+    json_decref(report);
 }

@@ -177,6 +177,7 @@ static int run(const sk_arguments *arguments)
                   "replaced machine needs it\n",
                   stderr);
         if (!code) code = show(arguments, server.reply);
+        if (!code) sk_warn_of_bounds(&server, arguments);
     }
     sk_server_finish(&server);
     sk_arena_deinit(&arena);

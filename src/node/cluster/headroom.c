@@ -12,9 +12,8 @@ static const sk_ns order_pause = 100 * SK_MS; // the last order may still be on 
 static const sk_ns short_min = 3 * SK_S;      // memory that comes and goes must not fill the log with ceilings
 static const sk_ns replay_max = 300 * SK_S;   // a space that is stuck must not keep the others' ceilings for ever
 
-static uint64_t reserve_of(const sk_env *env)
+uint64_t sk_headroom_reserve(uint64_t total)
 {
-    uint64_t total = env->config.memory_total;
     return total / 5 < RESERVE_MIN ? sk_min(total / 4, RESERVE_MIN) : sk_min(total / 5, RESERVE_MAX);
 }
 
@@ -94,7 +93,8 @@ static void judge_self(sk_headroom *headroom, sk_health *health, uint64_t left, 
 {
     sk_env *env = health->env;
     sk_vitals *own = sk_health_own(health);
-    uint64_t reserve = reserve_of(env), enough = own->lacks_memory ? reserve + reserve / 8 : reserve;
+    uint64_t reserve = sk_headroom_reserve(env->config.memory_total),
+             enough = own->lacks_memory ? reserve + reserve / 8 : reserve;
     if (left < enough || must_stay_short) headroom->short_until = env->now + short_min;
     bool is_short = env->now < headroom->short_until;
     if (is_short == own->lacks_memory) return;
@@ -130,10 +130,13 @@ void sk_headroom_turn(sk_headroom *headroom, sk_engines *engines, sk_health *hea
     const sk_spaces *spaces = engines->spaces;
     bool is_on = sk_site_is_protected(&spaces->cache.known) && !env->identity.witness;
     space_survey all = survey_of(spaces);
-    uint64_t reserve = reserve_of(env);
+    uint64_t reserve = sk_headroom_reserve(env->config.memory_total);
     // If programs hold little, something else has taken the memory, and to stop them would help nobody.
     bool hold_much = all.bytes > reserve / 16;
-    uint64_t left = is_on && env->host->ops->memory_free ? env->host->ops->memory_free(env->host) : UINT64_MAX;
+    uint64_t available = env->host->ops->memory_free ? env->host->ops->memory_free(env->host) : UINT64_MAX;
+    // Ceilings have an alarm of their own, and their slack is meant to use a part of the reserve.
+    headroom->is_low = available < (all.has_ceilings ? reserve / 2 : reserve) + (headroom->is_low ? reserve / 8 : 0);
+    uint64_t left = is_on ? available : UINT64_MAX;
     uint64_t ahead = sk_minus(left, reserve / 2);
     judge_self(headroom, health, hold_much ? left : UINT64_MAX,
                is_on && all.has_ceilings && all.replays && env->now < env->started + replay_max);

@@ -24,8 +24,10 @@ typedef struct sk_headroom {
     sk_ns short_until; // at least
     sk_ns order_at;    // no ceiling is ordered or lifted before
     bool is_watchful;  // it is short or has ceilings, and so must notice room even while it is idle
+    bool is_low;       // its owner must be told, whoever has taken the memory, and on an unprotected site too
 } sk_headroom;
 
+uint64_t sk_headroom_reserve(uint64_t total); // of a node with that much memory
 void sk_headroom_turn(sk_headroom *headroom, sk_engines *engines, sk_health *health, sk_clients *clients);
 sk_ns sk_headroom_deadline(const sk_headroom *headroom); // a node with room is never woken
 

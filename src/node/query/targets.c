@@ -4,6 +4,7 @@
 #include "base/words.h"
 #include "node/catalogue/catalogue_machine.h"
 #include "redis/blocking.h"
+#include "resp/number.h"
 
 static bool may_block(const sk_request *request)
 {
@@ -54,6 +55,14 @@ bool sk_query_recorded(const sk_queries *queries, sk_node_id id, const char *fie
         if (sk_text_begins(word, name)) *out = sk_text_after(word, name.size);
     }
     return current;
+}
+
+uint64_t sk_query_recorded_number(const sk_queries *queries, sk_node_id id, const char *field)
+{
+    sk_slice text;
+    int64_t number;
+    (void)sk_query_recorded(queries, id, field, &text);
+    return sk_number_parse(text, &number) && number > 0 ? (uint64_t)number : 0;
 }
 
 bool sk_query_labels(const sk_queries *queries, sk_node_id id, sk_slice *out)

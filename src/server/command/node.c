@@ -9,17 +9,8 @@
 #include "server/report/history.h"
 #include "server/report/trouble.h"
 #include "node/query/targets.h"
-#include "resp/number.h"
 
 enum { TRAIT_PAIRS = 4 };
-
-static uint64_t recorded_number(const sk_node *node, sk_node_id id, const char *field)
-{
-    sk_slice text;
-    int64_t number;
-    (void)sk_query_recorded(&node->queries, id, field, &text);
-    return sk_number_parse(text, &number) && number > 0 ? (uint64_t)number : 0;
-}
 
 // What a member has not recorded is empty, or 0.
 static void pairs_of_traits(sk_reply *reply, const sk_node *node, sk_node_id id, sk_slice labels)
@@ -31,8 +22,9 @@ static void pairs_of_traits(sk_reply *reply, const sk_node *node, sk_node_id id,
     sk_reply_bulk(reply, sk_node_type_in(labels));
     sk_reply_text(reply, "location");
     sk_reply_bulk(reply, location);
-    sk_pair_integer(reply, "cores", own ? own->cores : recorded_number(node, id, "cores="));
-    sk_pair_integer(reply, "memory_bytes", own ? own->memory_total : recorded_number(node, id, "memory="));
+    sk_pair_integer(reply, "cores", own ? own->cores : sk_query_recorded_number(&node->queries, id, "cores="));
+    sk_pair_integer(reply, "memory_bytes",
+                    own ? own->memory_total : sk_query_recorded_number(&node->queries, id, "memory="));
 }
 
 static void pair_ids(sk_reply *reply, const char *name, const sk_id_list *list)

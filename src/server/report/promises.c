@@ -10,6 +10,7 @@
 #include "server/report/promise_bypassed.h"
 #include "server/report/promise_connectors.h"
 #include "server/report/promise_copies.h"
+#include "server/report/promise_memory.h"
 #include "server/report/promise_orders.h"
 #include "server/report/promise_overwritten.h"
 #include "server/report/promise_probes.h"
@@ -412,6 +413,7 @@ void sk_promises_judge(sk_node *node, uint64_t vouched, sk_promises *out)
     sk_promises_judge_connectors(node, vouched, stalled, out);
     sk_promises_judge_orders(node->broker.keyspace, broken_if_new(&self), out);
     sk_promises_judge_programs(node, out);
+    sk_promises_judge_memory(node, out);
     sk_promises_judge_spaces(node, out);
     sk_promises_judge_standing(node, out);
     sk_promises_judge_copies(node, out);

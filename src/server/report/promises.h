@@ -7,6 +7,7 @@
 //   promise_copies.h      copies/SPACE, deleted/SPACE, restored/SITE/UPLINK
 //   promise_gateways.h    gateways/SETTING, in reports only
 //   promise_kinds.h       unwatched_devices/SPACE/RULE, in reports only
+//   promise_memory.h      memory
 //   promise_orders.h      orders
 //   promise_overwritten.h overwritten/SPACE
 //   promise_probes.h      probes/ID
@@ -22,8 +23,8 @@
 //   P2  A row's name does not depend on which machine judges, or on which one does the work.
 //   P3  Below level 5 a member of an older release may lead next, so only the rows that it knows are alarms.
 //   P4  Scripts go by the verdict, so an upgrade alone spoils it only where something has failed or was lost, or where a
-//       disk is nearly full. A new demand on the owner counts on new sites, or for a space that is made at the new level.
-//       A limit of Skein's own is never more than advice.
+//       disk or memory is nearly full. A new demand on the owner counts on new sites, or for a space that is made at the
+//       new level. A limit of Skein's own is never more than advice.
 #ifndef SK_SERVER_REPORT_PROMISES_H
 #define SK_SERVER_REPORT_PROMISES_H
 

@@ -226,6 +226,7 @@ static bool is_there(sk_node *node, enum sk_trouble trouble)
     case SK_TROUBLE_disk_full: return log.full || sk_health_own(&node->health)->disk.is_short;
     // Any trouble fails skein status --check, which an upgrade from 0.5.0 waits for after each node.
     case SK_TROUBLE_disk_filling: return node->disks.is_filling && node->env.level >= SK_LEVEL_6;
+    case SK_TROUBLE_memory_low: return node->headroom.is_low && node->env.level >= SK_LEVEL_6;
     case SK_TROUBLE_disk_small: return node->disks.is_too_small;
     case SK_TROUBLE_disk_failing: return sk_wal_is_failing(node->engines.wal) && !log.full && !log.no_descriptors;
     case SK_TROUBLE_disk_hanging: return disk_hangs(node);

@@ -107,7 +107,9 @@
     X(old_ca_unusable, "its certificate, or the next that it issues, is from the new CA, which devices with only "     \
                        "the old one refuse: finish replacing the CA; sudo skein ca status says what is left")          \
     X(setup_missing, "it announces an address that its machine does not have, and cannot follow a new one since its "  \
-                     "file setup is missing. Run there, with its present address: sudo skein-setup ADDRESS")
+                     "file setup is missing. Run there, with its present address: sudo skein-setup ADDRESS")           \
+    X(memory_low, "it has little memory left, and stops when that is gone: delete keys, lower the spaces' "            \
+                  "memory-max, end other programs on its machine, or give it more memory")
 
 enum sk_trouble {
 #define X(name, text) SK_TROUBLE_##name,
