@@ -73,7 +73,8 @@ def dead_first(nodes):
 def other_troubles(nodes):
     live = nodes.address(1)
     with listener() as frozen:
-        expect(skein("space", "create", "s", "prefix", "s:", "protocol", "raft", "--addr", f"{frozen},{live}"), "OK\n")
+        expect(skein("space", "create", "s", "prefix", "s:", "protocol", "raft", "option", "memory-max", "8mb",
+                     "--addr", f"{frozen},{live}"), "OK\n")
     for error in "CLUSTERDOWN no leader", "TRYAGAIN later", "LOADING wait", "BUSY now", "ERR max number of clients reached":
         with listener(f"-{error}\r\n".encode()) as troubled:
             for words in ("space", "list"), ("status",), ("doctor",), ("keys",), ("get", "k"):
