@@ -116,7 +116,7 @@ seldom_sources = ['src/node/engine/mend.c', 'src/node/engine/offer.c', 'src/node
                   'src/site/series/state/overwritten.c', 'src/site/series/state/backfill.c', 'src/promql/doubt.c',
                   'src/site/series/state/patterns.c', 'src/site/series/state/gap_transfer.c', 'src/site/series/state/deleted.c',
                   'src/site/series/state/last_deleted.c', 'src/site/series/format/deleted_periods.c',
-                  'src/site/broker/state/bypassed.c']
+                  'src/site/broker/state/bypassed.c', 'src/promql/regex.c']
 # An idle node asks these whether work is due. They are linked first, or each would keep the 64 KiB around it in memory.
 polled_sources = ['src/site/broker/state/readers.c', 'src/site/broker/state/table.c', 'src/site/broker/state/waiting.c',
                   'src/site/registry/state/rollout.c', 'src/site/registry/state/table.c', 'src/site/rules/state/definition.c',
