@@ -55,7 +55,9 @@ static bool may_start_early(const sk_hearing *hearing, const sk_rule *rule, cons
 static bool may_judge_late(const sk_hearing *hearing, const sk_watched_input *input, const sk_rule_input *how)
 {
     // Samples that a present reading or a null has come after are old ones, which passed_over.h asks about.
-    if (how->present_time || input->memory.future.present || input->verdict.reason == SK_IS_INVALID) return false;
+    // In a mergeable space an old sample whose time comes can pass for such a reading.
+    bool has_present = input->memory.future.present;
+    if (how->present_time || (has_present && how->keyspace) || input->verdict.reason == SK_IS_INVALID) return false;
     sk_series_reader reader;
     sk_sample last;
     sk_series_reader_init(&reader, how->series);
@@ -65,8 +67,9 @@ static bool may_judge_late(const sk_hearing *hearing, const sk_watched_input *in
     if (input->ahead_warning == WAITS || sk_series_count(how->series, hearing->now_ms + SK_RULE_NEAR_MS, last.time) > 1)
         return true;
     // Of a value that holds until it changes, passed_over.h weighs a single one, but not in a mergeable space.
-    return !how->keyspace || (sk_declared_hold_ms(how->series) != SK_FOR_EVER &&
-                              !sk_stuck_clock_of(how->keyspace, how->key, how->series).is_stray);
+    if (!how->keyspace) return !has_present;
+    return sk_declared_hold_ms(how->series) != SK_FOR_EVER &&
+           !sk_stuck_clock_of(how->keyspace, how->key, how->series).is_stray;
 }
 
 static uint8_t choose(const sk_hearing *hearing, const sk_rule *rule, const sk_watched_input *input,
@@ -85,7 +88,7 @@ static uint8_t choose(const sk_hearing *hearing, const sk_rule *rule, const sk_w
     if (newest <= hearing->now_ms + SK_RULE_NEAR_MS) return comes_ahead ? input->ahead_warning : NO_WARNING;
     bool follows = time >= newest || (memory->future.is_clocks && memory->future.count && how->reads_present);
     if (memory->future.has_lost_track) return input->ahead_warning ? input->ahead_warning : WAITS;
-    // In a mergeable space an old sample whose time comes can pass for a present reading, so none ends the warning.
+    // In a mergeable space no present reading is sure, so none ends the warning.
     if (!how->keyspace && memory->future.present && input->ahead_warning) return input->ahead_warning;
     if (may_start_early(hearing, rule, how, time) || (follows && input->ahead_warning == FOLLOWS)) return FOLLOWS;
     if (follows || has_gone_back(hearing, rule, input)) return NO_WARNING;
