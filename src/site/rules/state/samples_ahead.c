@@ -56,6 +56,10 @@ static void note_newest(const sk_hearing *hearing, const sk_rule_input *input, s
     bool is_single = sk_series_first_from(reader, future->newest, &first) && first.time + AHEAD_MS > newest;
     bool goes_on = has_readings_ahead(input) && is_single;
     uint64_t present = goes_on ? (future->present ? future->present : future->newest - 1) : before.time;
+    // While older samples lie ahead, the last one before now may be of those, and any new reading comes late.
+    if (!goes_on && future->present && future->newest > before.time + 1)
+        present = future->late_time > future->present && future->late_time <= before.time ? future->late_time
+                                                                                          : future->present;
     bool is_stray =
         (goes_on || (future->present && !future->lead_ms)) && lead_ms > future->lead_ms + input->lookback_ms;
     bool is_clocks = goes_on || (keeps_lead && (future->is_clocks || has_gap));
