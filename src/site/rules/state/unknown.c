@@ -11,6 +11,7 @@
 #include "site/rules/state/device_clock.h"
 #include "site/rules/state/readings.h"
 #include "site/rules/state/samples_ahead.h"
+#include "site/series/format/description.h"
 #include "site/series/format/origin.h"
 #include "site/series/state/absences.h"
 #include "site/series/state/index.h"
@@ -227,7 +228,7 @@ typedef struct input_facts {
     bool is_ahead, is_by_arrival; // see samples_ahead.h
 } input_facts;
 
-// A forecast has a hold, and goes on from the present without a gap, or has gone on since the step.
+// An undeclared forecast has a hold, and goes on from the present without a gap, or has gone on since the step.
 static bool goes_on_as_forecast(const sk_hearing *hearing, const sk_series *series, sk_series_reader *reader)
 {
     sk_sample before, after;
@@ -275,6 +276,7 @@ static bool is_stranded(const sk_hearing *hearing, const sk_rule_input *input, i
 {
     sk_series_stranding before = input->memory->stranding;
     if (!input->has_wrong_date || !input->reach_ms || input->memory->future.present) return false;
+    if (sk_description_is_forecast(input->series->description)) return false;
     if (facts->is_by_arrival && input->reads_present) return false;
     if (before.renewed_ms && before.renewed_ms <= hearing->now_ms) return false;
     if (has_newer_reading(hearing, input, &facts->reader, hearing->now_ms + (before.is_stranded ? 0 : NEAR_MS)))
