@@ -93,6 +93,7 @@ typedef struct sk_watched_input {
     bool for_sensors;      // the arithmetic of its space
     bool was_just_retired; // results that go with it are dropped, and not resolved
     bool is_old;           // see state/old_reading.h
+    bool is_mixed;         // its start waits, since the look-back has old samples (state/mixed.h)
     bool is_missing;       // the query does not get its value
     bool is_out_of_sight;  // its value holds, but is older than a look-back that needs a sample (state/remarks.h)
     bool knows_age;        // otherwise `age_ms` is an upper bound

@@ -9,18 +9,19 @@
 #include "promql/syntax.h"
 #include "redis/keyspace/site_time.h"
 #include "site/rules/node/samples_ahead_warning.h"
+#include "site/rules/state/mixed.h"
 #include "site/rules/state/old_reading.h"
 #include "site/rules/state/outranked.h"
 #include "site/rules/state/progress.h"
 #include "site/rules/state/readings.h"
 #include "site/rules/state/stale.h"
+#include "site/rules/state/starts.h"
 #include "site/rules/state/stuck_clock.h"
 #include "site/rules/state/truth.h"
 #include "site/series/format/description.h"
 
 enum { MINUTE_MS = 60 * 1000, WARNS_MS = 24 * 60 * MINUTE_MS };
-enum { BLIND_LOOK_MS = 5000 };      // neither the alarm nor the deletion of an old sample wakes an input
-enum { SMALL_STEP_MS = 30 * 1000 }; // time servers set clocks back by so much, which is worth no alarm
+enum { BLIND_LOOK_MS = 5000 }; // neither the alarm nor the deletion of an old sample wakes an input
 // In samples. Without a window, a week of readings every five seconds fits.
 enum { WORK_MAX = 512 * 1024, WINDOW_WORK = 2 };
 
@@ -310,11 +311,6 @@ static new_level judge_recent_thirds(rule_trial *self, const sk_rule_track *trac
     return all;
 }
 
-static bool is_small_step(const rule_trial *self, uint64_t from, uint64_t to)
-{
-    return sk_minus(from, to) <= sk_rule_later(SMALL_STEP_MS, self->plain->window_ms / 10);
-}
-
 // A step of the site's own time concerns all rules at once, and the samples ahead of a query may be a schedule.
 static bool blames_sensor(const rule_trial *self)
 {
@@ -326,9 +322,7 @@ static bool blames_sensor(const rule_trial *self)
 // A rule does not follow a clock that falls back within its open windows. But the writes show that step too.
 static bool is_back_in_open_windows(const sk_rule_track *track)
 {
-    sk_device_write first = track->old.first, last = {track->written, track->written_at};
-    return first.came_at && first.came_at < last.came_at && first.time < last.time && last.time < track->seen &&
-           sk_writes_drift_ms(first, last) <= (last.came_at - first.came_at) / 10;
+    return track->written < track->seen && sk_old_writes_keep_pace(track);
 }
 
 // Counts the samples beyond the limit in the `span_ms` that end with `time`, and before `*until`. That moves to the
@@ -360,7 +354,7 @@ static bool may_hide_peak(rule_trial *self, const sk_rule_track *track)
     uint64_t place = is_followed ? track->seen : track->written;
     uint64_t first = track->old.first.came_at ? sk_min(track->old.first.time, place) : place;
     uint64_t open_ms = rule->window_ms + rule->late_ms + rule->for_ms;
-    if (!blames_sensor(self) || is_small_step(self, left_at, first)) return false;
+    if (!blames_sensor(self) || sk_step_is_small(self->plain, left_at, first)) return false;
     if (is_followed && left_at <= place)
         return false; // the old samples have moved with the site's time, or are deleted
     if (place + sk_minus(self->clock_ms, track->written_at) > left_at + open_ms) return false; // it has fallen silent
@@ -399,17 +393,26 @@ static bool has_skipped_alarm(rule_trial *self, const sk_rule_track *track)
     return fires;
 }
 
+// M1 of mixed.h holds for such a query while it warns. One that protects waits for readings anyway (evidence.h).
+static bool is_starting_query(const rule_trial *self)
+{
+    const sk_rule *rule = self->rule;
+    return !sk_rule_is_of_series(rule) && sk_rule_keeps_truth(rule, SK_LEVEL_6) && !sk_rule_protects(rule) &&
+           sk_start_waits(self->own, rule, true, 0);
+}
+
 // Whether old samples may have changed the rule's verdict. One reading says nothing of a total or a change, so there any
 // may have. Unless the sensor is to blame, only rules in danger speak.
 static bool mix_matters(rule_trial *self, const sk_rule_track *track, bool is_in_doubt, bool is_in_danger)
 {
     const sk_rule *rule = self->rule;
     uint64_t newest = self->how->series->newest.time;
-    if (is_small_step(self, newest,
-                      track->old.first.came_at ? sk_min(track->old.first.time, track->seen) : track->seen))
+    if (sk_step_is_small(self->plain, newest,
+                         track->old.first.came_at ? sk_min(track->old.first.time, track->seen) : track->seen))
         return false;
     // A single sample ahead is a stray, and shows no clock.
     if (!sk_rule_is_of_series(rule) && sk_series_count(self->how->series, track->seen + 1, newest) < 2) return false;
+    if (is_starting_query(self)) return true;
     if (!blames_sensor(self)) return is_in_doubt && is_in_danger && !sk_rule_only_starts(rule);
     if (sk_rule_measure(rule) != SK_MEASURE_LEVEL || has_skipped_alarm(self, track)) return true;
     return is_in_doubt && (!takes_worst(rule) || (sk_rule_keeps_truth(rule, SK_LEVEL_6) && !sk_rule_protects(rule)));
@@ -463,6 +466,8 @@ static uint64_t ask_of_mix(rule_trial *self, const sk_rule_track *track, uint64_
                  : was_blind && is_in_danger)
         left = minutes_to_warn(self);
     *blinds = left && is_in_danger;
+    self->input->is_mixed =
+        left && is_starting_query(self) && !(sk_rule_measure(rule) == SK_MEASURE_LEVEL && is_last_beyond);
     return left;
 }
 
@@ -482,21 +487,31 @@ static clock_warning ask_of_step_back(rule_trial *self, bool is_inherited)
     if (!find_track(self, left, &track)) return warning;
     bool is_set_back = track.flags & SK_TRACK_SET_BACK, is_firing = track.flags & SK_TRACK_FIRING;
     bool has_stepped = is_set_back || is_back_in_open_windows(&track);
-    if (!has_stepped && !left && !is_inherited) return warning;
+    if (!has_stepped && !left && !is_inherited && !track.mixed_to) return warning;
     begin_trial(self);
+    if (!self->plain && is_starting_query(self)) { // without a stand-in, it counts as a total
+        self->stand_in =
+            (sk_rule){.window_ms = (uint64_t)self->how->selector->range_ms, .aggregator = SK_AGGREGATE_SUM};
+        self->plain = &self->stand_in;
+    }
     if (!self->plain || !self->plain->window_ms) return warning;
     bool is_level = sk_rule_measure(self->plain) == SK_MEASURE_LEVEL;
     // A window that fires has told nothing yet if FOR is still waiting, and the step may have shortened the peak.
     if (!is_set_back && is_level && is_firing && !(is_of_peak && self->plain->for_ms)) return warning;
 
     uint64_t mix_left = ask_of_mix(self, &track, is_of_peak ? 0 : left, is_inherited, &warning.blinds);
+    // If the old writes are a backlog, the live sensor's next reading ends the matter.
+    sk_rule_view view = self->view;
+    view.track = &track;
+    bool may_be_replay = !left && sk_old_writes_may_be_replay(&view);
+    if (!mix_left && !is_level && track.mixed_to) { // M4 of mixed.h
+        if (may_be_replay) warning.next_ms = self->wall_ms + REPLAY_LOOK_MS;
+        else if (self->clock_ms - track.written_at <= minutes_to_warn(self) * MINUTE_MS) mix_left = 2;
+    }
     if (mix_left) {
         left = mix_left;
     } else if (has_stepped && is_level && (left || !is_firing) && may_hide_peak(self, &track)) {
-        sk_rule_view view = self->view;
-        view.track = &track;
-        // If the old writes are a backlog, the live sensor's next reading ends the matter.
-        if (!left && sk_old_writes_may_be_replay(&view)) warning.next_ms = self->wall_ms + REPLAY_LOOK_MS;
+        if (may_be_replay) warning.next_ms = self->wall_ms + REPLAY_LOOK_MS;
         else left = minutes_to_warn(self);
     }
     if (!left) return warning;
@@ -683,6 +698,7 @@ uint64_t sk_look_at_passed_over(sk_look *look, const sk_rule *rule, sk_watched_i
                                 bool may_tell, sk_slice subject)
 {
     clock_warning warning = {.next_ms = SK_RULE_NEVER};
+    input->is_mixed = false;
     // A new leader goes on with the warning of a step back.
     bool is_inherited = !input->wall_ms && can_be_mixed(rule) &&
                         sk_rule_has_told_unknown(look->hearing.own, rule, sk_look_name_clock_alarm(look, input->key));

@@ -175,6 +175,7 @@ static void follow_old_reading(sk_rule_query *self, sk_look *look, const sk_rule
     }
     const sk_series_future *future = &input->memory.future;
     if (future->is_inherited && !future->present && sk_start_waits(site, rule, holds, 0)) input->is_old = true;
+    input->is_old |= input->is_mixed;
     if (before->is_old && !input->is_old && !look->is_survey) sk_look_needs(look, SK_SURVEY_NOW);
 }
 

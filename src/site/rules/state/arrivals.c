@@ -12,6 +12,7 @@
 #include "site/rules/state/last_window.h"
 #include "site/rules/state/late_runs.h"
 #include "site/rules/state/missed_window.h"
+#include "site/rules/state/mixed.h"
 #include "site/rules/state/old_reading.h"
 #include "site/rules/state/outranked.h"
 #include "site/rules/state/overtaken.h"
@@ -693,6 +694,7 @@ void sk_rule_arrive(sk_rule_editor *editor, const sk_rule_view *view, const sk_s
     // A reading that is a moment ahead takes the rule to the present, where queue_open_window looks after a step back.
     if (view->level >= SK_LEVEL_6 && view->rule->window_ms && !is_stray && event->to > sk_rule_series_now(view))
         track->seen = sk_rule_later(track->seen, sk_rule_series_now(view));
+    sk_mixed_note(view, event, &before);
 }
 
 // ---- Samples that move ----
@@ -719,6 +721,7 @@ static void move_place(const sk_rule_view *view, const sk_series_event *event)
     bool goes_back = event->step_ms < 0;
     // Only the site's own stamps move, so a lead that was taken from one (restamp.h) is no device's, and ends here.
     if (track->seen >= event->from && track->seen <= event->to) track->ahead = 0;
+    if (track->mixed_to >= event->from && track->mixed_to <= event->to) track->mixed_to = 0;
     if (track->ahead) return; // it goes by its device's clock
     bool is_back = goes_back && (track->flags & SK_TRACK_SET_BACK) && track->seen < event->from;
     if (is_back && view->rule->window_ms) return;

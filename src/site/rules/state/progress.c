@@ -7,6 +7,7 @@
 #include "redis/keyspace/site_time.h"
 #include "site/rules/state/evidence.h"
 #include "site/rules/state/last_window.h"
+#include "site/rules/state/mixed.h"
 #include "site/rules/state/old_reading.h"
 #include "site/rules/state/readings.h"
 #include "site/rules/state/rests.h"
@@ -154,16 +155,6 @@ uint64_t sk_rule_pending(const sk_rule_view *view, uint64_t next)
     if (!has_more) return SK_RULE_NEVER;
     uint64_t end = sk_rule_first_end(rule, sample.time);
     return end > next ? end : next;
-}
-
-bool sk_rule_is_among_old(const sk_rule *rule, const sk_rule_track *track, sk_series_reader *reader, sk_sample *next)
-{
-    uint64_t seen = track->seen;
-    if (!(track->flags & SK_TRACK_SET_BACK) || !sk_series_first_from(reader, seen + 1, next)) return false;
-    uint64_t gap_ms = next->time - seen;
-    if (gap_ms <= rule->window_ms) return true;
-    // A slow sensor's samples may be more than a window apart.
-    return track->old.first.time + gap_ms <= seen && sk_series_count(reader->series, seen - gap_ms, seen) <= 2;
 }
 
 // Whether the first event of the open windows from `end` on is proven (last_window.h). With LATE, quiet ones may come
@@ -377,15 +368,12 @@ static bool rests_on_deletion(const sk_rule_view *view)
            !bears_out(view, sk_rule_reading(view->reader->series, deleted.reading).value);
 }
 
-// The rule's state may be owed to samples from before a step back, and the last reading says otherwise. No reading can
-// bear out a total or a change, so these do not wait, or a healthy heater would stay off for as long as the step.
+// M1 and M2 of mixed.h.
 static bool rests_on_old_samples(const sk_rule_view *view)
 {
-    const sk_rule *rule = view->rule;
-    sk_sample next, last;
-    return rule->window_ms && rule->threshold && sk_rule_measure(rule) == SK_MEASURE_LEVEL &&
-           sk_rule_is_among_old(rule, view->track, view->reader, &next) &&
-           sk_rule_last_valid(view->reader, rule, view->track->seen, &last) && !bears_out(view, last.value);
+    sk_sample last;
+    if (!view->track->mixed_to && !has(view, SK_TRACK_MIXED)) return false;
+    return !sk_rule_last_valid(view->reader, view->rule, view->track->seen, &last) || !bears_out(view, last.value);
 }
 
 // Whether the word for the rule's state waits (starts.h). A verdict's age goes by the series' own readings, since its
@@ -421,7 +409,7 @@ uint64_t sk_rule_plan(const sk_rule_view *view, bool passes, uint64_t *work)
     track->pending = sk_rule_pending(view, track->next);
     passes &= view->level >= SK_LEVEL_4 && view->rule->threshold && !track->queued;
     passes &= !has(view, SK_TRACK_LAPSED | SK_TRACK_WITHHELD); // only a step can tell that it holds again
-    passes &= !has(view, SK_TRACK_OVERTAKEN);
+    passes &= !has(view, SK_TRACK_OVERTAKEN | SK_TRACK_MIXED);
     uint64_t of_window = passes ? pass_quiet(view, &passed, work) : sk_rule_closes(view, track->pending);
     if (of_window > view->wall_ms) track->flags &= ~(uint64_t)SK_TRACK_FILLED_LATE;
     uint64_t of_presence = presence_due(view);
@@ -432,6 +420,7 @@ uint64_t sk_rule_plan(const sk_rule_view *view, bool passes, uint64_t *work)
     if (has(view, SK_TRACK_CATCHES_UP) && has_caught_up(view, of_window))
         track->flags &= ~(uint64_t)(SK_TRACK_STALE | SK_TRACK_CATCHES_UP);
     if (has(view, SK_TRACK_STALE)) plan_settling(view);
+    sk_mixed_expire(view);
     track->flags &= ~(uint64_t)SK_TRACK_HELD_BACK;
     if (is_held_back(view)) track->flags |= SK_TRACK_HELD_BACK;
     return passed;

@@ -35,9 +35,6 @@ uint64_t sk_rule_pending(const sk_rule_view *view, uint64_t next);
 uint64_t sk_rule_closes(const sk_rule_view *view, uint64_t end); // a wall time
 // For a window that is due: whether only silence has made it so, and the rule may not switch by that (last_window.h).
 bool sk_rule_closes_only_for_alarm(const sk_rule_view *view, uint64_t end);
-// Whether a clock that was set back is among old samples, of which `next` gets the next. A backlog that fills a gap is
-// not, nor is a clock that has only left a stray far ahead.
-bool sk_rule_is_among_old(const sk_rule *rule, const sk_rule_track *track, sk_series_reader *reader, sk_sample *next);
 
 enum sk_rule_verdict { SK_RULE_QUIET, SK_RULE_EVENT, SK_RULE_TOO_LARGE };
 // Adds its cost to `work`, in samples.

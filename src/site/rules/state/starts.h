@@ -1,6 +1,6 @@
 // Whether a rule's word has to wait when its evidence may not be about the present. Only sk_start_waits decides that. The
 // sources of such doubt say only for how long it lasts: a backlog (old_reading.h), readings that are owed (lag.h), a
-// deletion (revalued.h, node/deletions.h), a step back (progress.c) and an outage within FOR (outdated.h).
+// deletion (revalued.h, node/deletions.h), a step back (mixed.h) and an outage within FOR (outdated.h).
 // Only the word waits, and never the alarm. All of this decides outcomes, from level 6 on.
 //
 //     the word                                  waits

@@ -35,7 +35,9 @@ uint64_t sk_rule_window_due(const sk_rule *rule, uint64_t end, uint64_t newest)
 // Stored only if one is not 0, so that a row of level 3 stays as it is.
 #define LEVEL_4_FIELDS(X) X(silent_at) X(timer) X(written) X(written_at) X(ahead) X(queued)
 #define CLAIM_FIELDS(X)   X(claims[0].hash) X(claims[0].number) X(claims[1].hash) X(claims[1].number)
-#define LEVEL_6_FIELDS(X) X(old.first.time) X(old.first.came_at) X(old.agreed_at)
+#define LEVEL_6_FIELDS(X) \
+    X(old.first.time)     \
+    X(old.first.came_at) X(old.agreed_at) X(backlog_to) X(mixed_to) X(former_old.time) X(former_old.came_at)
 
 bool sk_rule_track_get(const sk_keyspace *keyspace, uint64_t id, sk_slice key, sk_rule_track *out)
 {
@@ -57,7 +59,6 @@ bool sk_rule_track_get_again(const sk_keyspace *keyspace, uint64_t id, sk_slice 
     LEVEL_4_FIELDS(X)
     CLAIM_FIELDS(X)
     LEVEL_6_FIELDS(X)
-    X(backlog_to)
 #undef X
     return true;
 }
@@ -121,21 +122,19 @@ void sk_rule_track_replace_again(sk_rule_editor *editor, uint64_t id, sk_slice k
     bool had = stored;
     if (had && track && !memcmp(old, &new, sizeof new)) return;
     if (!lists_alike(old, &new)) move_listings(editor, id, key, *old, new);
-    uint8_t bytes[20 * SK_VARINT_SIZE_MAX], *at = bytes;
+    uint8_t bytes[sizeof new / sizeof(uint64_t) * SK_VARINT_SIZE_MAX], *at = bytes;
 #define X(field) at = sk_put_varint(at, new.field);
     TRACK_FIELDS(X)
-    bool has_tail = new.claims[0].hash || new.claims[1].hash || new.old.first.came_at || new.backlog_to;
+    bool has_level_6 = new.old.first.came_at | new.backlog_to | new.mixed_to | new.former_old.came_at;
+    bool has_tail = new.claims[0].hash || new.claims[1].hash || has_level_6;
     if (has_tail | new.silent_at | new.timer | new.written | new.written_at | new.ahead | new.queued) {
         LEVEL_4_FIELDS(X)
     }
     if (has_tail) {
         CLAIM_FIELDS(X)
     }
-    if (new.old.first.came_at || new.backlog_to) {
+    if (has_level_6) {
         LEVEL_6_FIELDS(X)
-    }
-    if (new.backlog_to) {
-        X(backlog_to)
     }
 #undef X
     const sk_rule_row *row = SK_RULE_ROW(TRACK, .id = id, .name = key);

@@ -62,6 +62,7 @@ enum {
     SK_TRACK_HAS_HELD = 1048576, // if it is REWOUND: it was FIRING before that
     SK_TRACK_REFILLED = 2097152, // likewise: readings have been written since, but no new one
     SK_TRACK_TRIPPED = 4194304, // if it is RAISED_LATE: it holds by a sample that may be the present value (arrivals.h)
+    SK_TRACK_MIXED = 8388608,   // a mixed window has begun its state, and no clean one has borne that out (mixed.h)
     SK_TRACK_UNTRUSTED = SK_TRACK_STALE | SK_TRACK_HELD_BACK, // with either, it has a STALE row
 };
 
@@ -87,8 +88,10 @@ typedef struct sk_rule_track {
     uint64_t ahead;               // its clock of ours
     uint64_t queued;              // its samples in the rule's queue
     sk_rule_claimed claims[SK_RULE_CLAIMS];
-    sk_old_writes old;   // from level 6 on (steadiness.h)
-    uint64_t backlog_to; // likewise: the end of a backlog on which its windows' verdict may rest (old_reading.h)
+    sk_old_writes old;          // from level 6 on (steadiness.h)
+    uint64_t backlog_to;        // likewise: the end of a backlog on which its windows' verdict may rest (old_reading.h)
+    uint64_t mixed_to;          // likewise: the last old sample that may share a window with new ones (mixed.h)
+    sk_device_write former_old; // likewise: the last old write that one in order has followed (mixed.h)
 } sk_rule_track;
 
 static inline sk_rule_track sk_rule_track_fresh(uint64_t newest)

@@ -52,6 +52,10 @@ static void review_flags(sk_rule_step *step, sk_slice key, sk_rule_track *track)
     if (!fires) track->flags &= ~(uint64_t)(SK_TRACK_FIRING | SK_TRACK_RAISED_LATE);
     if (!fires || !rule->window_ms) track->flags &= ~(uint64_t)(SK_TRACK_LAPSED | SK_TRACK_WITHHELD);
     if (!rule->window_ms) track->flags &= ~(uint64_t)(SK_TRACK_FILLED_LATE | SK_TRACK_OVERTAKEN);
+    if (!rule->window_ms || !rule->threshold) {
+        track->flags &= ~(uint64_t)SK_TRACK_MIXED;
+        track->mixed_to = 0;
+    }
     // Without IDLE, the leader's looks decide when this alarm ends.
     if (is_absent && (track->flags & SK_TRACK_ABSENT) && !rule->idle_ms && sk_rule_tells_unknown(rule))
         sk_rule_row_put(&step->editor, SK_RULE_ROW(UNKNOWN, .id = rule->id, .name = key), (sk_slice){0},

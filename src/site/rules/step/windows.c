@@ -7,6 +7,7 @@
 #include "site/rules/state/labels.h"
 #include "site/rules/state/last_window.h"
 #include "site/rules/state/late_runs.h"
+#include "site/rules/state/mixed.h"
 #include "site/rules/state/overtaken.h"
 #include "site/rules/state/readings.h"
 #include "site/rules/state/retired.h"
@@ -129,7 +130,8 @@ static bool announce(series_visit *visit, uint64_t time, double value)
     event.patch = firing ? SK_RULE_PATCH_RESOLVED : SK_RULE_PATCH_FIRING;
     if (!emit_change(visit, event, SK_ALARM_VALUE, !firing)) return false;
     visit->track.flags = (visit->track.flags ^ SK_TRACK_FIRING) & ~(uint64_t)(SK_TRACK_LAPSED | SK_TRACK_WITHHELD);
-    visit->track.flags &= ~(uint64_t)SK_TRACK_TRIPPED;
+    visit->track.flags &= ~(uint64_t)(SK_TRACK_TRIPPED | SK_TRACK_MIXED);
+    if (sk_mixed_lasts(&visit->view, time)) visit->track.flags |= SK_TRACK_MIXED;
     return true;
 }
 
@@ -315,6 +317,9 @@ static bool fire(series_visit *visit, uint64_t end)
     enum sk_rule_verdict verdict = sk_rule_judge(&visit->view, end, WINDOW_SAMPLES_MAX, &value, &work);
     visit->step->run->keyspace->machine.work += 1 + work / SK_SERIES_WORK_SAMPLES;
     visit->track.flags &= ~(uint64_t)SK_TRACK_OVERTAKEN;
+    if (!sk_mixed_lasts(&visit->view, end) &&
+        sk_rule_crosses(&visit->view, !(visit->track.flags & SK_TRACK_FIRING), value))
+        visit->track.flags &= ~(uint64_t)SK_TRACK_MIXED;
     if (verdict == SK_RULE_EVENT && ends_by_unordered(visit, end)) return true;
     if (verdict == SK_RULE_QUIET) visit->track.flags &= ~(uint64_t)(SK_TRACK_REDEFINED | SK_TRACK_WITHHELD);
     if (verdict == SK_RULE_QUIET && (visit->track.flags & SK_TRACK_LAPSED) && !isnan(value))

@@ -543,10 +543,10 @@ static bool is_present(const sk_rule_step *step, const sk_rule_event *event)
         time + SK_STALE_FOR_GOOD_MS > now_ms)
         return true;
     if (time + SK_STALE_AGE_MS < now_ms) return false;
-    // The track learns of owed readings only when it is planned, which is after its events.
-    if (track.seen && sk_track_owes_ms(keyspace, rule, event->key, &track, step->run->setup->context.clock_ms) &&
-        sk_start_waits(keyspace, rule, begins, 0))
-        return false;
+    // The track learns of owed readings and mixed windows only when it is planned, which is after its events.
+    bool is_in_doubt = track.mixed_to || (track.seen && sk_track_owes_ms(keyspace, rule, event->key, &track,
+                                                                         step->run->setup->context.clock_ms));
+    if (is_in_doubt && sk_start_waits(keyspace, rule, begins, 0)) return false;
     if (event->renews) return true; // nothing else would override a hand for a renewed danger
     if (sk_rule_row_exists(keyspace, SK_RULE_ROW(STALE, .id = rule->id, .name = event->key))) return false;
     // If later readings are there already, the truth after them decides. A stop and a latch are meant to outlast them.
