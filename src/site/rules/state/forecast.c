@@ -23,6 +23,14 @@ bool sk_forecast_stops_following(const sk_rule_view *view, const sk_series_event
     return true;
 }
 
+bool sk_forecast_is_whole(const sk_rule_view *view)
+{
+    sk_slice stored = view->reader->series->description;
+    if (view->level < SK_LEVEL_6 || !sk_description_is_forecast(stored)) return false;
+    sk_description description = sk_description_of(stored);
+    return sk_description_hold_ms(&description) == SK_HOLD_CHANGE;
+}
+
 bool sk_may_renew_forecast(const sk_rule_view *view, const sk_series_event *event)
 {
     uint64_t written = view->track->written;

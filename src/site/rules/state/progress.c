@@ -6,6 +6,7 @@
 #include "base/numbers.h"
 #include "redis/keyspace/site_time.h"
 #include "site/rules/state/evidence.h"
+#include "site/rules/state/forecast.h"
 #include "site/rules/state/last_window.h"
 #include "site/rules/state/mixed.h"
 #include "site/rules/state/old_reading.h"
@@ -197,6 +198,7 @@ static uint64_t closes_at(const sk_rule_view *view, uint64_t end, bool or_for_al
     if (view->level >= SK_LEVEL_4 && closes <= newest && closes <= track->seen) return 0;
     if (closes <= newest) return sk_minus(closes, track->ahead);
     if (sk_rule_counts_rests(view)) return sk_rest_closes(view, end);
+    if (!set_back && sk_forecast_is_whole(view)) return closes;
     uint64_t for_alarm = or_for_alarm ? closes_for_alarm(view, end) : SK_RULE_NEVER;
     if (!sk_rule_patience(view) || track->silent_at > view->clock_ms) return for_alarm;
     if (set_back && sk_minus(sk_rule_window(rule, end).from, sk_rule_every(rule)) > newest) return SK_RULE_NEVER;
