@@ -287,9 +287,9 @@ sk_ns sk_node_turn(sk_node *node)
     sk_lineage_turn(&node->cluster.lineage);
     sk_clients_shed(&node->clients);
     sk_disks_turn(&node->disks, &node->engines, &node->health);
+    sk_headroom_turn(&node->headroom, &node->engines, &node->health, &node->clients);
     sk_troubles_turn(node);
     sk_wear_turn(&node->engines.wear, &node->env);
-    sk_headroom_turn(&node->headroom, &node->engines, &node->health, &node->clients);
     sk_health_turn(&node->health);
     sk_relay_turn(&node->relay);
     sk_lead_turn(&node->lead);

@@ -340,7 +340,7 @@ def what_cannot_be_tried_is_weighed():
 
     with Site(1, MEMORY) as site, site.program() as program:
         program.pipeline([("SADD", "p:set", *(f"{n:0500}" for n in range(first, first + 1000))) for first in range(0, 60_000, 1000)])
-        program.pipeline([("SELECT", 1), ("SET", "p:a", 1), ("SELECT", 0)])
+        program.pipeline([*(one for n in range(1, 8) for one in (("SELECT", n), ("SET", "p:a", 1))), ("SELECT", 0)])
         site.leave(1, 140 * MB)
         time.sleep(1.1)  # it looks at least once a second
         site.call(1, "PING")

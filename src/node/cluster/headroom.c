@@ -144,7 +144,7 @@ void sk_headroom_turn(sk_headroom *headroom, sk_engines *engines, sk_health *hea
     enum memory_need need = is_on ? need_of_site(health) : HAS_ROOM;
     engines->is_memory_short = need == IS_SHORT;
     engines->growth_max = growth_max_for(need == IS_SHORT ? sk_min(left, reserve) : left, reserve, hold_much);
-    headroom->is_watchful = all.has_ceilings || need == IS_SHORT;
+    headroom->is_watchful = all.has_ceilings || need == IS_SHORT || headroom->is_low;
     if (need != UNSURE && env->now >= headroom->order_at &&
         order_ceilings(spaces, &all, need == IS_SHORT, left, reserve))
         headroom->order_at = env->now + order_pause;

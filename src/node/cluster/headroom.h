@@ -23,7 +23,7 @@ typedef struct sk_headroom {
     size_t look_above; // or sooner, once the clients hold more than this
     sk_ns short_until; // at least
     sk_ns order_at;    // no ceiling is ordered or lifted before
-    bool is_watchful;  // it is short or has ceilings, and so must notice room even while it is idle
+    bool is_watchful;  // it is short, low or has ceilings, and so must notice room even while it is idle
     bool is_low;       // its owner must be told, whoever has taken the memory, and on an unprotected site too
 } sk_headroom;
 

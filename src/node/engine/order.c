@@ -130,11 +130,12 @@ static bool must_be_tried(const sk_space *space, const sk_envelope *envelope)
     return keyspace && (is_heavy || is_charged) && sk_ceiling_concerns(keyspace, envelope->command);
 }
 
-// A part of a transaction across spaces is not tried, so it is judged by what it may make. Every space may have one.
-static bool prepares_too_much(const sk_space *space, const sk_envelope *envelope)
+// A part of a transaction across spaces is not tried, so it is judged by what it may make. It does not know how many
+// parts follow, so each gets less than the one before.
+static bool prepares_too_much(const sk_space *space, const sk_envelope *envelope, unsigned part)
 {
     return builds_too_much(space, envelope) ||
-           (weight_of(space, envelope) * space->all->count > sk_engine_of(space)->all->growth_max &&
+           (weight_of(space, envelope) * 2 * (part + 1) > sk_engine_of(space)->all->growth_max &&
             sk_ceiling_concerns(sk_keyspace_of(space->machine), envelope->command));
 }
 
@@ -143,9 +144,9 @@ static bool is_refused_for_memory(sk_space *space, const sk_envelope *envelope)
 {
     sk_commit_step step;
     if (sk_is_transaction(envelope->command) && sk_commit_step_read(envelope->command, &step) &&
-        step.kind == SK_STEP_PREPARE && prepares_too_much(space, envelope)) {
-        sk_buffer_set(&space->reply,
-                      sk_slice_text("-EXECABORT Transaction discarded because of: " SK_ERR_CEILING "\r\n"));
+        step.kind == SK_STEP_PREPARE && prepares_too_much(space, envelope, step.part)) {
+        sk_buffer_set(&space->reply, sk_slice_text("-EXECABORT Transaction discarded because of: " SK_ERR_CEILING
+                                                   ", or send less at once\r\n"));
         return true;
     }
     if (writer_under_ceiling(space, envelope) != PROGRAM) return false;

@@ -9,7 +9,9 @@ static uint64_t allowed_mib(const sk_node *node, sk_node_id id, uint64_t memory)
     uint64_t sum = 0;
     for (const sk_space_record *one = known->records; one < known->records + known->count; one++) {
         const sk_space *space = sk_spaces_find(&node->spaces, one->id);
-        bool is_elsewhere = space && !space->closing && space->protocol->peer_status(space->replica, id).remote;
+        // A new cache knows no members yet, and any member may come to hold a share of it.
+        bool is_elsewhere = space && !space->closing && space->protocol->kind != SK_KIND_CACHE &&
+                            space->protocol->peer_status(space->replica, id).remote;
         if (is_elsewhere || !sk_space_record_is_open(one)) continue;
         sum += (one->memory_max ? one->memory_max : memory) >> 20;
     }

@@ -340,6 +340,7 @@ void sk_troubles_turn(sk_node *node)
         troubles->disk_since = node->env.now;
         if (troubles->now & 1ull << SK_TROUBLE_disk_hanging) troubles->look_at = 0; // there may be no later turn
     }
+    if (troubles->now & SK_TROUBLE_BIT(memory_low) && !node->headroom.is_low) troubles->look_at = 0; // likewise
     if (node->env.now < troubles->look_at && !sk_health_own(&node->health)->disk_fails) return;
     if (node->env.now >= troubles->look_at) sk_history_report_turn(node);
     troubles->look_at = node->env.now + look_pause;

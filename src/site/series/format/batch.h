@@ -8,6 +8,7 @@
 //     A value that is no such decimal has 7 there, and then its eight bytes. A stamp comes before the timing: a zero
 //     byte, its time in a varint, and a varint of 2 * its run, + 1 if it forgets, + 2^63 for a danger. In its
 //     place may be the byte 0x80 and a varint of 4 * `other_ms`, zigzagged, + 2 if it is live, + 1 if a timing follows.
+//     If that is far ahead, `repeat_ms` follows in a varint.
 //     Before all these may be the byte 0x80 and a byte with the timing's basis, which is less than any such varint
 //
 // The reply is an array: the number of samples that were stored, then for each batch that was not stored whole its
