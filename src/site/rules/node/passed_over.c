@@ -471,6 +471,10 @@ static uint64_t ask_of_mix(rule_trial *self, const sk_rule_track *track, uint64_
     return left;
 }
 
+#define HAS_FALLEN_BACK                                                                                             \
+    "may miss an alarm or raise a false one, since a clock seems to have fallen back, and older samples share its " \
+    "windows. "
+
 // The warning lasts until the old samples have left the rule's windows and its FOR, or a level has fired beyond them.
 // Late writes wake the input, and so does any while it warns.
 static clock_warning ask_of_step_back(rule_trial *self, bool is_inherited)
@@ -487,7 +491,8 @@ static clock_warning ask_of_step_back(rule_trial *self, bool is_inherited)
     if (!find_track(self, left, &track)) return warning;
     bool is_set_back = track.flags & SK_TRACK_SET_BACK, is_firing = track.flags & SK_TRACK_FIRING;
     bool has_stepped = is_set_back || is_back_in_open_windows(&track);
-    if (!has_stepped && !left && !is_inherited && !track.mixed_to) return warning;
+    bool waits = sk_mixed_holds_back(&track);
+    if (!has_stepped && !left && !is_inherited && !track.mixed_to && !waits) return warning;
     begin_trial(self);
     if (!self->plain && is_starting_query(self)) { // without a stand-in, it counts as a total
         self->stand_in =
@@ -497,16 +502,16 @@ static clock_warning ask_of_step_back(rule_trial *self, bool is_inherited)
     if (!self->plain || !self->plain->window_ms) return warning;
     bool is_level = sk_rule_measure(self->plain) == SK_MEASURE_LEVEL;
     // A window that fires has told nothing yet if FOR is still waiting, and the step may have shortened the peak.
-    if (!is_set_back && is_level && is_firing && !(is_of_peak && self->plain->for_ms)) return warning;
+    if (!waits && !is_set_back && is_level && is_firing && !(is_of_peak && self->plain->for_ms)) return warning;
 
     uint64_t mix_left = ask_of_mix(self, &track, is_of_peak ? 0 : left, is_inherited, &warning.blinds);
     // If the old writes are a backlog, the live sensor's next reading ends the matter.
     sk_rule_view view = self->view;
     view.track = &track;
     bool may_be_replay = !left && sk_old_writes_may_be_replay(&view);
-    if (!mix_left && !is_level && track.mixed_to) { // M4 of mixed.h
+    if (!mix_left && (waits || (!is_level && track.mixed_to))) { // M4 of mixed.h
         if (may_be_replay) warning.next_ms = self->wall_ms + REPLAY_LOOK_MS;
-        else if (self->clock_ms - track.written_at <= minutes_to_warn(self) * MINUTE_MS) mix_left = 2;
+        else if (waits || self->clock_ms - track.written_at <= minutes_to_warn(self) * MINUTE_MS) mix_left = 2;
     }
     if (mix_left) {
         left = mix_left;
@@ -516,8 +521,9 @@ static clock_warning ask_of_step_back(rule_trial *self, bool is_inherited)
     }
     if (!left) return warning;
     input->mixed_minutes = (uint16_t)(sk_min(left, ONLY_PEAK - 1) | (mix_left ? 0 : ONLY_PEAK));
-    warning.complaint = "may miss an alarm or raise a false one, since a clock seems to have fallen back, and older "
-                        "samples share its windows. Check ";
+    warning.complaint = sk_rule_keeps_truth(self->rule, SK_LEVEL_6) ? HAS_FALLEN_BACK
+                            "A start or a release may wait meanwhile. Check "
+                                                                    : HAS_FALLEN_BACK "Check ";
     warning.next_ms = self->wall_ms + MINUTE_MS;
     return warning;
 }

@@ -3,7 +3,9 @@
 #include "base/level.h"
 #include "base/numbers.h"
 #include "site/rules/state/device_clock.h"
+#include "site/rules/state/measure.h"
 #include "site/rules/state/track.h"
+#include "site/rules/state/truth.h"
 #include "site/series/format/description.h"
 
 void sk_forecast_declare(sk_keyspace *keyspace, sk_slice key)
@@ -28,7 +30,9 @@ bool sk_forecast_is_whole(const sk_rule_view *view)
     sk_slice stored = view->reader->series->description;
     if (view->level < SK_LEVEL_6 || !sk_description_is_forecast(stored)) return false;
     sk_description description = sk_description_of(stored);
-    return sk_description_hold_ms(&description) == SK_HOLD_CHANGE;
+    bool would_stop = (view->track->flags & SK_TRACK_FIRING) && !sk_rule_protects(view->rule);
+    return sk_description_hold_ms(&description) == SK_HOLD_CHANGE &&
+           (would_stop || sk_rule_measure(view->rule) != SK_MEASURE_TOTAL);
 }
 
 bool sk_may_renew_forecast(const sk_rule_view *view, const sk_series_event *event)

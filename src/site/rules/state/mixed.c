@@ -41,12 +41,13 @@ static bool find_next_old(const sk_rule_view *view, const sk_series_event *event
            next->time - event->to <= view->rule->window_ms;
 }
 
-// A single sample ahead is a stray, and shows no clock.
+// A single sample ahead is a stray, and shows no clock. But it can carry a level beyond the limit.
 static bool is_slight(const sk_rule_view *view, const sk_series_event *event)
 {
     uint64_t newest = event->series->newest.time;
     return sk_step_is_small(view->rule, newest, view->track->old.first.time) ||
-           sk_series_count(event->series, event->to + 1, newest) < 2;
+           (sk_rule_measure(view->rule) != SK_MEASURE_LEVEL &&
+            sk_series_count(event->series, event->to + 1, newest) < 2);
 }
 
 // M3.
@@ -68,13 +69,11 @@ void sk_mixed_note(const sk_rule_view *view, const sk_series_event *event, const
         return;
     }
     if (sk_description_is_forecast(event->series->description)) return;
-    if (sk_rule_measure(rule) != SK_MEASURE_LEVEL) {
-        if (is_second_gateway(track)) {
-            track->mixed_to = 0;
-            return;
-        }
-        if (!track->mixed_to && is_slight(view, event)) return;
+    if (sk_rule_measure(rule) != SK_MEASURE_LEVEL && (is_second_gateway(track) || !sk_rule_tells_unknown(rule))) {
+        track->mixed_to = 0;
+        return;
     }
+    if (!track->mixed_to && is_slight(view, event)) return;
     if (!find_next_old(view, event, &old)) {
         // Its old samples have been deleted, or the clock has fallen further.
         if (track->flags & SK_TRACK_SET_BACK) track->mixed_to = sk_min(track->mixed_to, track->seen);
@@ -89,6 +88,11 @@ bool sk_mixed_lasts(const sk_rule_view *view, uint64_t end)
     if (!mixed_to || from <= mixed_to) return mixed_to;
     // A change begins at the sample before the window.
     return view->rule->of_change && !sk_series_count(view->reader->series, mixed_to + 1, from - 1);
+}
+
+bool sk_mixed_holds_back(const sk_rule_track *track)
+{
+    return (track->flags & SK_TRACK_HELD_BACK) && (track->flags & SK_TRACK_MIXED);
 }
 
 void sk_mixed_expire(const sk_rule_view *view)

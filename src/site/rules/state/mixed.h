@@ -7,7 +7,8 @@
 //   M2  A state that such a window has begun waits likewise, until a clean one bears it out.
 //   M3  Old writes that go on with the same lag after a recent write in order are a second gateway's. A total or a
 //       change does not wait for those, since it would wait for ever.
-//   M4  A total or a change waits only under a warning (node/passed_over.h), so not for a slight step.
+//   M4  A word waits only under a warning (node/passed_over.h), so not for a slight step. With UNKNOWN OFF only a level
+//       waits, and only while its windows are mixed.
 #ifndef SK_SITE_RULES_STATE_MIXED_H
 #define SK_SITE_RULES_STATE_MIXED_H
 
@@ -24,6 +25,7 @@ bool sk_rule_is_among_old(const sk_rule *rule, const sk_rule_track *track, sk_se
 // Keeps the track's `mixed_to`, once it has taken the write. `before` is the track as the write has found it.
 void sk_mixed_note(const sk_rule_view *view, const sk_series_event *event, const sk_rule_track *before);
 bool sk_mixed_lasts(const sk_rule_view *view, uint64_t end); // into the window with this end
+bool sk_mixed_holds_back(const sk_rule_track *track);        // M2
 void sk_mixed_expire(const sk_rule_view *view);              // once the rule has judged a clean window
 
 #endif
