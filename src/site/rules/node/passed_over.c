@@ -511,7 +511,8 @@ static clock_warning ask_of_step_back(rule_trial *self, bool is_inherited)
     bool may_be_replay = !left && sk_old_writes_may_be_replay(&view);
     if (!mix_left && (waits || (!is_level && track.mixed_to))) { // M4 of mixed.h
         if (may_be_replay) warning.next_ms = self->wall_ms + REPLAY_LOOK_MS;
-        else if (waits || self->clock_ms - track.written_at <= minutes_to_warn(self) * MINUTE_MS) mix_left = 2;
+        else if (waits) mix_left = minutes_to_warn(self);
+        else if (self->clock_ms - track.written_at <= minutes_to_warn(self) * MINUTE_MS) mix_left = 2;
     }
     if (mix_left) {
         left = mix_left;

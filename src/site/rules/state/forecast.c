@@ -30,7 +30,9 @@ bool sk_forecast_is_whole(const sk_rule_view *view)
     sk_slice stored = view->reader->series->description;
     if (view->level < SK_LEVEL_6 || !sk_description_is_forecast(stored)) return false;
     sk_description description = sk_description_of(stored);
-    bool would_stop = (view->track->flags & SK_TRACK_FIRING) && !sk_rule_protects(view->rule);
+    // The word of a late alarm has not gone out yet.
+    bool has_acted = (view->track->flags & (SK_TRACK_FIRING | SK_TRACK_RAISED_LATE)) == SK_TRACK_FIRING;
+    bool would_stop = has_acted ? !sk_rule_protects(view->rule) : sk_rule_holds_stopped(view->rule);
     return sk_description_hold_ms(&description) == SK_HOLD_CHANGE &&
            (would_stop || sk_rule_measure(view->rule) != SK_MEASURE_TOTAL);
 }

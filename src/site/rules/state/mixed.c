@@ -69,7 +69,7 @@ void sk_mixed_note(const sk_rule_view *view, const sk_series_event *event, const
         return;
     }
     if (sk_description_is_forecast(event->series->description)) return;
-    if (sk_rule_measure(rule) != SK_MEASURE_LEVEL && (is_second_gateway(track) || !sk_rule_tells_unknown(rule))) {
+    if (sk_rule_measure(rule) != SK_MEASURE_LEVEL && is_second_gateway(track)) {
         track->mixed_to = 0;
         return;
     }

@@ -4,11 +4,10 @@
 // Invariants, for a rule that switches
 //   M1  A window that the rule knows to be mixed starts and releases nothing (starts.h), unless the last reading alone
 //       would. One reading says nothing of a total or a change.
-//   M2  A state that such a window has begun waits likewise, until a clean one bears it out.
+//   M2  A state that such a window has begun waits likewise, until a clean one or such a reading bears it out.
 //   M3  Old writes that go on with the same lag after a recent write in order are a second gateway's. A total or a
 //       change does not wait for those, since it would wait for ever.
-//   M4  A word waits only under a warning (node/passed_over.h), so not for a slight step. With UNKNOWN OFF only a level
-//       waits, and only while its windows are mixed.
+//   M4  A word waits only under a warning (node/passed_over.h), if the rule gives any. So none waits for a slight step.
 #ifndef SK_SITE_RULES_STATE_MIXED_H
 #define SK_SITE_RULES_STATE_MIXED_H
 

@@ -423,6 +423,7 @@ uint64_t sk_rule_plan(const sk_rule_view *view, bool passes, uint64_t *work)
         track->flags &= ~(uint64_t)(SK_TRACK_STALE | SK_TRACK_CATCHES_UP);
     if (has(view, SK_TRACK_STALE)) plan_settling(view);
     sk_mixed_expire(view);
+    if (!rests_on_old_samples(view)) track->flags &= ~(uint64_t)SK_TRACK_MIXED;
     track->flags &= ~(uint64_t)SK_TRACK_HELD_BACK;
     if (is_held_back(view)) track->flags |= SK_TRACK_HELD_BACK;
     return passed;

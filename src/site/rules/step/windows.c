@@ -131,7 +131,7 @@ static bool announce(series_visit *visit, uint64_t time, double value)
     if (!emit_change(visit, event, SK_ALARM_VALUE, !firing)) return false;
     visit->track.flags = (visit->track.flags ^ SK_TRACK_FIRING) & ~(uint64_t)(SK_TRACK_LAPSED | SK_TRACK_WITHHELD);
     visit->track.flags &= ~(uint64_t)(SK_TRACK_TRIPPED | SK_TRACK_MIXED);
-    if (sk_rule_tells_unknown(visit->rule) && sk_mixed_lasts(&visit->view, time)) visit->track.flags |= SK_TRACK_MIXED;
+    if (sk_mixed_lasts(&visit->view, time)) visit->track.flags |= SK_TRACK_MIXED;
     return true;
 }
 
