@@ -7,7 +7,8 @@ static uint64_t allowed_mib(const sk_node *node, sk_node_id id, uint64_t memory)
 {
     const sk_catalogue *known = &node->spaces.cache.known;
     uint64_t sum = 0;
-    for (const sk_space_record *one = known->records; one < known->records + known->count; one++) {
+    for (size_t i = 0; i < known->count; i++) {
+        const sk_space_record *one = &known->records[i];
         const sk_space *space = sk_spaces_find(&node->spaces, one->id);
         // A new cache knows no members yet, and any member may come to hold a share of it.
         bool is_elsewhere = space && !space->closing && space->protocol->kind != SK_KIND_CACHE &&
