@@ -345,7 +345,7 @@ void sk_mqtt_follow_link(sk_mqtt_change *change, const sk_mqtt_route *route, con
     if (sk_link_is_foreign(route->kind)) write.keyspace = NULL;
     // The row may wait for a gateway that is off, and that one's guess is not the site's.
     if (sk_link_is_foreign(route->kind) && write.level >= SK_LEVEL_6 && !message->arrived_ms)
-        write.timing.basis = sk_site_time_is_sure(keyspace) ? SK_ARRIVAL_SURE : SK_ARRIVAL_GUESSED;
+        write.timing.basis = sk_site_time_is_sure(keyspace) ? SK_ARRIVAL_IN_ORDER : SK_ARRIVAL_GUESSED;
     uint32_t queue = queue_for(write.link, message->admitted);
     bool behind = change->totals.waiting_bytes && first_not_stuck(keyspace, queue, &(sk_mqtt_waiting){0});
     bool owed = is_owed(message, write.level), is_stuck = false;

@@ -102,7 +102,7 @@ static bool read_stamp(sk_reader *reader, sk_batch_stamp *out)
 static bool read_timing(sk_reader *reader, sk_batch_head *out)
 {
     uint8_t timing = sk_read_u8(reader), basis = SK_ARRIVAL_UNTOLD;
-    if (timing == TIMING_TWIN && sk_reader_left(reader) && *reader->at && *reader->at <= SK_ARRIVAL_GUESSED) {
+    if (timing == TIMING_TWIN && sk_reader_left(reader) && *reader->at && *reader->at <= SK_ARRIVAL_IN_ORDER) {
         basis = sk_read_u8(reader);
         timing = sk_read_u8(reader);
     }

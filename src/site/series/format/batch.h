@@ -24,7 +24,12 @@ enum { SK_INGEST_SAMPLES = 5000 }; // a command with more runs in slices (redis/
 enum { SK_BATCH_STEP_MAX = 127 };
 
 // What the node that has stamped an arrival knows of that time (site/series/state/restamp.h). The numbers are stored.
-enum sk_arrival_basis { SK_ARRIVAL_UNTOLD, SK_ARRIVAL_SURE, SK_ARRIVAL_GUESSED };
+enum sk_arrival_basis {
+    SK_ARRIVAL_UNTOLD,
+    SK_ARRIVAL_SURE,
+    SK_ARRIVAL_GUESSED,
+    SK_ARRIVAL_IN_ORDER, // sure, and stamped by the log that passes it on, so it is newer than all before it
+};
 
 // From level 4 on. Zeroed: the samples have brought their times.
 typedef struct sk_batch_timing {

@@ -121,7 +121,9 @@ sk_placed sk_restamp_arrival(const sk_outage *latest, const sk_series_writer *wr
     else if (basis == SK_ARRIVAL_GUESSED && is_stranded(latest, writer->wall_ms, time))
         sk_time_note_unplaced(writer->keyspace, time);
     if (latest->kind != SK_OUTAGE_GUESSED || time < latest->dark.from_ms) return placed;
-    if (basis == SK_ARRIVAL_SURE) return (sk_placed){time, SK_TIME_SURE, .has_own_clock = time >= latest->dark.to_ms};
+    if (basis == SK_ARRIVAL_SURE || basis == SK_ARRIVAL_IN_ORDER)
+        return (sk_placed){time, SK_TIME_SURE, .has_own_clock = time >= latest->dark.to_ms,
+                           .is_in_order = basis == SK_ARRIVAL_IN_ORDER};
     guessed_times times = times_of(writer->keyspace, writer->key);
     if (!times.floor || time > writer->wall_ms + UNDER_WAY_MS) return placed;
     uint64_t missing_ms = sk_minus(times.floor, time + times.lead_ms);
@@ -148,7 +150,7 @@ void sk_restamp_note(const sk_series_writer *writer, sk_placed placed)
     if (placed.source == SK_TIME_SURE && time >= times.floor && ahead_ms <= lead_max_ms) {
         times.floor = time + 1;
         if (ahead_ms > times.lead_ms) times.lead_ms = ahead_ms;
-        if (times.stamped.end && time >= times.stamped.end)
+        if (times.stamped.end && time >= times.stamped.end && !placed.is_in_order)
             put_unordered(writer->keyspace, writer->key, (sk_window){times.stamped.end, times.floor});
     }
     put_times(writer->keyspace, writer->key, times);

@@ -7,6 +7,7 @@
 // A gateway that has outlasted the others passes on *sure* stamps, which stay. They may lie ahead of the guess. The series'
 // later stamps then get a *lead* that keeps them in order, and the confirmation moves them by the rest of its step.
 // Sure stamps that land after guessed ones are *unordered* until those have moved, since either may be the newer reading.
+// Those of the site's own log are not: another space may guess for a moment longer than that log does.
 #ifndef SK_SITE_SERIES_STATE_RESTAMP_H
 #define SK_SITE_SERIES_STATE_RESTAMP_H
 
@@ -21,6 +22,7 @@ typedef struct sk_placed {
     enum sk_time_source source;
     uint64_t lead_ms;   // `time` includes this lead.
     bool has_own_clock; // the guess says nothing of its age, so rules must take it as they take a device's time
+    bool is_in_order;   // see SK_ARRIVAL_IN_ORDER
 } sk_placed;
 
 // Where a reading belongs, to which a node has given this time of arrival.
