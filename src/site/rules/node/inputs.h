@@ -141,7 +141,7 @@ typedef struct sk_watched_input {
     uint32_t returned_in;  // as `read_in`, of the look in which it last came back, or was heard while it was missing
     uint64_t away_since_ms; // when its value had stopped being known before that
     double away_value;      // its `last_value` meanwhile
-    uint64_t stray_ms;      // when a sample of a wrong date last came into its window; 0: none has
+    uint64_t stray_ms;      // when a sample of a wrong clock last came into its window; 0: none has
     sk_input_edge edge;     // if its selector looks back
     sk_input_gap gap;       // likewise
     sk_input_deletion deletion;

@@ -354,7 +354,7 @@ static bool may_hide_peak(rule_trial *self, const sk_rule_track *track)
     uint64_t place = is_followed ? track->seen : track->written;
     uint64_t first = track->old.first.came_at ? sk_min(track->old.first.time, place) : place;
     uint64_t open_ms = rule->window_ms + rule->late_ms + rule->for_ms;
-    if (!blames_sensor(self) || sk_step_is_small(self->plain, left_at, first)) return false;
+    if (!blames_sensor(self) || sk_step_is_small(sk_minus(left_at, first), self->plain->window_ms)) return false;
     if (is_followed && left_at <= place)
         return false; // the old samples have moved with the site's time, or are deleted
     if (place + sk_minus(self->clock_ms, track->written_at) > left_at + open_ms) return false; // it has fallen silent
@@ -393,26 +393,16 @@ static bool has_skipped_alarm(rule_trial *self, const sk_rule_track *track)
     return fires;
 }
 
-// M1 of mixed.h holds for such a query while it warns. One that protects waits for readings anyway (evidence.h).
-static bool is_starting_query(const rule_trial *self)
-{
-    const sk_rule *rule = self->rule;
-    return !sk_rule_is_of_series(rule) && sk_rule_keeps_truth(rule, SK_LEVEL_6) && !sk_rule_protects(rule) &&
-           sk_start_waits(self->own, rule, true, 0);
-}
-
 // Whether old samples may have changed the rule's verdict. One reading says nothing of a total or a change, so there any
 // may have. Unless the sensor is to blame, only rules in danger speak.
 static bool mix_matters(rule_trial *self, const sk_rule_track *track, bool is_in_doubt, bool is_in_danger)
 {
     const sk_rule *rule = self->rule;
     uint64_t newest = self->how->series->newest.time;
-    if (sk_step_is_small(self->plain, newest,
-                         track->old.first.came_at ? sk_min(track->old.first.time, track->seen) : track->seen))
-        return false;
+    uint64_t first = track->old.first.came_at ? sk_min(track->old.first.time, track->seen) : track->seen;
+    if (sk_step_is_small(sk_minus(newest, first), self->plain->window_ms)) return false;
     // A single sample ahead is a stray, and shows no clock.
     if (!sk_rule_is_of_series(rule) && sk_series_count(self->how->series, track->seen + 1, newest) < 2) return false;
-    if (is_starting_query(self)) return true;
     if (!blames_sensor(self)) return is_in_doubt && is_in_danger && !sk_rule_only_starts(rule);
     if (sk_rule_measure(rule) != SK_MEASURE_LEVEL || has_skipped_alarm(self, track)) return true;
     return is_in_doubt && (!takes_worst(rule) || (sk_rule_keeps_truth(rule, SK_LEVEL_6) && !sk_rule_protects(rule)));
@@ -466,14 +456,13 @@ static uint64_t ask_of_mix(rule_trial *self, const sk_rule_track *track, uint64_
                  : was_blind && is_in_danger)
         left = minutes_to_warn(self);
     *blinds = left && is_in_danger;
-    self->input->is_mixed =
-        left && is_starting_query(self) && !(sk_rule_measure(rule) == SK_MEASURE_LEVEL && is_last_beyond);
     return left;
 }
 
 #define HAS_FALLEN_BACK                                                                                             \
     "may miss an alarm or raise a false one, since a clock seems to have fallen back, and older samples share its " \
     "windows. "
+#define WORD_MAY_WAIT HAS_FALLEN_BACK "A start or a release may wait meanwhile. Check "
 
 // The warning lasts until the old samples have left the rule's windows and its FOR, or a level has fired beyond them.
 // Late writes wake the input, and so does any while it warns.
@@ -494,11 +483,6 @@ static clock_warning ask_of_step_back(rule_trial *self, bool is_inherited)
     bool waits = sk_mixed_holds_back(&track);
     if (!has_stepped && !left && !is_inherited && !track.mixed_to && !waits) return warning;
     begin_trial(self);
-    if (!self->plain && is_starting_query(self)) { // without a stand-in, it counts as a total
-        self->stand_in =
-            (sk_rule){.window_ms = (uint64_t)self->how->selector->range_ms, .aggregator = SK_AGGREGATE_SUM};
-        self->plain = &self->stand_in;
-    }
     if (!self->plain || !self->plain->window_ms) return warning;
     bool is_level = sk_rule_measure(self->plain) == SK_MEASURE_LEVEL;
     // A window that fires has told nothing yet if FOR is still waiting, and the step may have shortened the peak.
@@ -522,11 +506,41 @@ static clock_warning ask_of_step_back(rule_trial *self, bool is_inherited)
     }
     if (!left) return warning;
     input->mixed_minutes = (uint16_t)(sk_min(left, ONLY_PEAK - 1) | (mix_left ? 0 : ONLY_PEAK));
-    warning.complaint = sk_rule_keeps_truth(self->rule, SK_LEVEL_6) ? HAS_FALLEN_BACK
-                            "A start or a release may wait meanwhile. Check "
-                                                                    : HAS_FALLEN_BACK "Check ";
+    warning.complaint = sk_rule_keeps_truth(self->rule, SK_LEVEL_6) ? WORD_MAY_WAIT : HAS_FALLEN_BACK "Check ";
     warning.next_ms = self->wall_ms + MINUTE_MS;
     return warning;
+}
+
+// Of the samples that a clock has left ahead, the time of the last that the query has reached. 0: none has mattered.
+static uint64_t last_old_sample(const rule_trial *self)
+{
+    const sk_rule_input *how = self->how;
+    sk_outranked marks = how->keyspace ? sk_outranked_of(how->keyspace, self->input->key) : (sk_outranked){0};
+    if (!marks.newest) return self->input->stray_ms; // Its space may keep no marks.
+    if (sk_step_is_small(marks.step_ms, (uint64_t)how->selector->range_ms)) return 0;
+    sk_series_reader reader;
+    sk_sample last;
+    sk_series_reader_init(&reader, how->series);
+    uint64_t until = sk_min(marks.newest, self->wall_ms + self->rule->every_ms + SK_RULE_NEAR_MS);
+    return sk_series_last_until(&reader, until, &last) && sk_is_outranked(&marks, last.time) ? last.time : marks.passed;
+}
+
+// M1 of mixed.h for a query, whether or not it gives warnings. One that protects waits for readings anyway (evidence.h).
+static clock_warning hold_start(rule_trial *self)
+{
+    const sk_rule *rule = self->rule;
+    clock_warning none = {.next_ms = SK_RULE_NEVER};
+    if (!self->how->selector || !self->how->selector->range_ms || !sk_rule_keeps_truth(rule, SK_LEVEL_6) ||
+        sk_rule_protects(rule))
+        return none;
+    // A clean look must have ended the state that a mixed one has begun.
+    uint64_t old = last_old_sample(self), until_ms = old + self->how->reach_ms + rule->every_ms + MINUTE_MS;
+    if (!old || until_ms <= self->wall_ms || !sk_start_waits(self->own, rule, true, 0)) return none;
+    begin_trial(self);
+    double last = self->input->verdict.reading.value;
+    self->input->is_mixed =
+        !self->plain || sk_rule_measure(self->plain) != SK_MEASURE_LEVEL || !sk_rule_crosses(&self->view, false, last);
+    return (clock_warning){WORD_MAY_WAIT, .next_ms = sk_min(until_ms, self->wall_ms + MINUTE_MS)};
 }
 
 // ---- Uploads ----
@@ -658,26 +672,17 @@ static clock_warning ask_of_upload(rule_trial *self, const sk_hearing *hearing)
 
 // ---- The warning ----
 
-static clock_warning ask(const sk_hearing *hearing, uint64_t clock_ms, const sk_rule *rule, sk_watched_input *input,
-                         const sk_rule_input *how, bool is_needed, bool is_inherited)
+static clock_warning ask(rule_trial *self, const sk_hearing *hearing, bool is_needed, bool is_inherited)
 {
-    rule_trial self; // most of it is large, and seldom needed
-    self.wall_ms = hearing->now_ms;
-    self.clock_ms = clock_ms;
-    self.work = 0;
-    self.rule = rule;
-    self.own = hearing->own;
-    self.input = input;
-    self.how = how;
-    bool has_clock = is_needed && !sk_description_is_forecast(how->series->description);
-    clock_warning clock = has_clock ? ask_of_clock(&self) : (clock_warning){.next_ms = SK_RULE_NEVER};
-    clock_warning back = is_needed ? ask_of_step_back(&self, is_inherited) : clock;
+    bool has_clock = is_needed && !sk_description_is_forecast(self->how->series->description);
+    clock_warning clock = has_clock ? ask_of_clock(self) : (clock_warning){.next_ms = SK_RULE_NEVER};
+    clock_warning back = is_needed ? ask_of_step_back(self, is_inherited) : clock;
     if (!clock.complaint) clock.complaint = back.complaint;
     clock.next_ms = sk_min(clock.next_ms, back.next_ms);
     clock.blinds |= back.blinds;
-    clock_warning upload = ask_of_upload(&self, hearing), first = clock.complaint ? clock : upload;
+    clock_warning upload = ask_of_upload(self, hearing), first = clock.complaint ? clock : upload;
     first.next_ms = sk_min(clock.next_ms, upload.next_ms);
-    first.work = self.work;
+    first.work = self->work;
     first.blinds = clock.blinds;
     return first;
 }
@@ -705,13 +710,23 @@ uint64_t sk_look_at_passed_over(sk_look *look, const sk_rule *rule, sk_watched_i
                                 bool may_tell, sk_slice subject)
 {
     clock_warning warning = {.next_ms = SK_RULE_NEVER};
+    rule_trial self; // most of it is large, and seldom needed
+    self.wall_ms = look->hearing.now_ms;
+    self.clock_ms = look->clock_ms;
+    self.work = 0;
+    self.rule = rule;
+    self.own = look->hearing.own;
+    self.input = input;
+    self.how = how;
     input->is_mixed = false;
     // A new leader goes on with the warning of a step back.
     bool is_inherited = !input->wall_ms && can_be_mixed(rule) &&
                         sk_rule_has_told_unknown(look->hearing.own, rule, sk_look_name_clock_alarm(look, input->key));
-    if (may_tell && how->keyspace)
-        warning = ask(&look->hearing, look->clock_ms, rule, input, how, subject.size, is_inherited);
+    if (may_tell && how->keyspace) warning = ask(&self, &look->hearing, subject.size, is_inherited);
     else input->upload = (sk_input_upload){0};
+    clock_warning held = subject.size ? hold_start(&self) : (clock_warning){.next_ms = SK_RULE_NEVER};
+    if (may_tell && !warning.complaint) warning.complaint = held.complaint; // M4 of mixed.h
+    warning.next_ms = sk_min(warning.next_ms, held.next_ms);
     uint8_t ahead_before = input->ahead_warning;
     const char *ahead = may_tell && subject.size ? sk_samples_ahead_warning(&look->hearing, rule, input, how) : NULL;
     if (ahead) warning.complaint = ahead, warning.time = 0;

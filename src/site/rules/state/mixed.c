@@ -10,9 +10,9 @@ enum {
     LIVE_MS = 20 * 60 * 1000,  // a first gateway that has not written for so long no longer explains old writes
 };
 
-bool sk_step_is_small(const sk_rule *rule, uint64_t from, uint64_t to)
+bool sk_step_is_small(uint64_t step_ms, uint64_t window_ms)
 {
-    return sk_minus(from, to) <= sk_rule_later(SMALL_STEP_MS, rule->window_ms / 10);
+    return step_ms <= sk_rule_later(SMALL_STEP_MS, window_ms / 10);
 }
 
 bool sk_old_writes_keep_pace(const sk_rule_track *track)
@@ -45,7 +45,7 @@ static bool find_next_old(const sk_rule_view *view, const sk_series_event *event
 static bool is_slight(const sk_rule_view *view, const sk_series_event *event)
 {
     uint64_t newest = event->series->newest.time;
-    return sk_step_is_small(view->rule, newest, view->track->old.first.time) ||
+    return sk_step_is_small(sk_minus(newest, view->track->old.first.time), view->rule->window_ms) ||
            (sk_rule_measure(view->rule) != SK_MEASURE_LEVEL &&
             sk_series_count(event->series, event->to + 1, newest) < 2);
 }

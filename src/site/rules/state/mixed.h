@@ -14,7 +14,7 @@
 #include "site/rules/state/view.h"
 #include "site/series/state/events.h"
 
-bool sk_step_is_small(const sk_rule *rule, uint64_t from, uint64_t to);
+bool sk_step_is_small(uint64_t step_ms, uint64_t window_ms);
 // Whether the last writes lie behind the newest sample, and advance as real time does. The rule need not follow them.
 bool sk_old_writes_keep_pace(const sk_rule_track *track);
 // Whether a clock that was set back is among old samples, of which `next` gets the next. A backlog that fills a gap is

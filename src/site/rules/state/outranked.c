@@ -15,14 +15,14 @@ sk_outranked sk_outranked_of(const sk_keyspace *keyspace, sk_slice key)
     sk_value row;
     if (!sk_rule_row_get(keyspace, SK_RULE_ROW(OUTRANKED, .name = key), &row)) return (sk_outranked){0};
     sk_reader reader = sk_reader_make(row.bytes);
-    uint64_t present = sk_read_u64(&reader), passed = sk_read_u64(&reader);
-    return (sk_outranked){present, row.meta, passed, sk_read_u64(&reader)};
+    uint64_t present = sk_read_u64(&reader), passed = sk_read_u64(&reader), stray = sk_read_u64(&reader);
+    return (sk_outranked){present, row.meta, passed, stray, sk_read_u64(&reader)};
 }
 
 void sk_outranked_put(sk_rule_editor *editor, sk_slice key, sk_outranked marks)
 {
-    uint8_t bytes[24];
-    sk_put_u64(sk_put_u64(sk_put_u64(bytes, marks.present), marks.passed), marks.stray);
+    uint8_t bytes[32];
+    sk_put_u64(sk_put_u64(sk_put_u64(sk_put_u64(bytes, marks.present), marks.passed), marks.stray), marks.step_ms);
     sk_rule_row_put(editor, SK_RULE_ROW(OUTRANKED, .name = key), sk_slice_make(bytes, sizeof bytes), marks.newest);
 }
 
@@ -59,9 +59,11 @@ void sk_outranked_note(sk_rule_editor *editor, const sk_series_event *late, cons
     uint64_t stray = marks.stray;
     if (outranks || time == stray) marks.stray = 0;
     else if (comes_after_stray(keyspace, late, now_ms)) marks.stray = newest;
+    if (outranks && newest != marks.newest)
+        marks.step_ms = sk_series_count(late->series, time + 1, newest) > 1 ? newest - time : 0;
     if (outranks || sk_is_outranked(&marks, time)) {
         uint64_t before = time_before(late), passed = sk_is_outranked(&marks, before) ? before : marks.passed;
-        marks = (sk_outranked){time, outranks ? newest : marks.newest, passed, marks.stray};
+        marks = (sk_outranked){time, outranks ? newest : marks.newest, passed, marks.stray, marks.step_ms};
     } else if (marks.stray == stray) {
         return;
     }
@@ -76,7 +78,8 @@ void sk_outranked_follow_removal(sk_rule_editor *editor, const sk_series_event *
     if (!marks.newest && !marks.stray) return;
     if (marks.stray >= removing->from) marks.stray = 0;
     marks.newest = sk_min(marks.newest, time_before(removing));
-    if (marks.newest > marks.present || marks.stray) sk_outranked_put(editor, removing->key, marks);
+    marks.passed = sk_min(marks.passed, marks.newest); // A window may still hold that one.
+    if (marks.newest > marks.present || marks.stray || marks.passed) sk_outranked_put(editor, removing->key, marks);
     else sk_rule_row_remove(editor, SK_RULE_ROW(OUTRANKED, .name = removing->key));
 }
 

@@ -15,6 +15,8 @@ typedef struct sk_outranked {
     uint64_t newest;
     uint64_t passed; // the last outranked one before `present`; 0: none
     uint64_t stray;  // a lone sample ahead that a delayed reading has come after, so either may be the newer; 0: none
+    uint64_t
+        step_ms; // from the first present reading to `newest`; 0: that was the only sample ahead, and shows no clock
 } sk_outranked;
 
 // These four decide outcomes.
