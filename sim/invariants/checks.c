@@ -457,6 +457,10 @@ bool sim_checks_converged(sim_checks *checks, char *why, size_t size)
             snprintf(why, size, "node %" PRIu32 " has no vote in some space", id);
             return false;
         }
+        if (computer->node->engines.healing) {
+            snprintf(why, size, "node %" PRIu32 " still says that it is being refilled", id);
+            return false;
+        }
     }
     return sim_merging_converged(world, why, size);
 }
