@@ -90,17 +90,18 @@ typedef struct sk_watched_input {
     sk_input_upload upload;
 
     // Of a query (state/condition.h).
-    bool for_sensors;      // the arithmetic of its space
-    bool was_just_retired; // results that go with it are dropped, and not resolved
-    bool is_old;           // see state/old_reading.h
-    bool is_mixed;         // its start waits, since the look-back has old samples (state/mixed.h)
-    bool is_missing;       // the query does not get its value
-    bool is_out_of_sight;  // its value holds, but is older than a look-back that needs a sample (state/remarks.h)
-    bool knows_age;        // otherwise `age_ms` is an upper bound
-    uint64_t age_ms;       // of its last reading, when that came
-    uint64_t renewed_ms;   // see site/series/state/stamps.h
-    uint64_t renewal;      // the space's clock when that last changed; unlike the wall clock, it is never set back
-    unsigned word;         // as in sk_promql_stored
+    bool for_sensors;       // the arithmetic of its space
+    bool was_just_retired;  // results that go with it are dropped, and not resolved
+    bool is_old;            // see state/old_reading.h
+    bool is_missing;        // the query does not get its value
+    bool is_out_of_sight;   // its value holds, but is older than a look-back that needs a sample (state/remarks.h)
+    bool knows_age;         // otherwise `age_ms` is an upper bound
+    uint16_t is_mixed : 1;  // its start waits, since the look-back has old samples (state/mixed.h)
+    uint16_t mix_left : 15; // in minutes, of a step back that only the leader has seen
+    uint64_t age_ms;        // of its last reading, when that came
+    uint64_t renewed_ms;    // see site/series/state/stamps.h
+    uint64_t renewal;       // the space's clock when that last changed; unlike the wall clock, it is never set back
+    unsigned word;          // as in sk_promql_stored
     uint32_t selector;
     sk_slice labels; // a set
     uint64_t group;
@@ -141,7 +142,7 @@ typedef struct sk_watched_input {
     uint32_t returned_in;  // as `read_in`, of the look in which it last came back, or was heard while it was missing
     uint64_t away_since_ms; // when its value had stopped being known before that
     double away_value;      // its `last_value` meanwhile
-    uint64_t stray_ms;      // when a sample of a wrong clock last came into its window; 0: none has
+    uint64_t stray_ms;      // when a sample of a wrong date last came into its window; 0: none has
     sk_input_edge edge;     // if its selector looks back
     sk_input_gap gap;       // likewise
     sk_input_deletion deletion;

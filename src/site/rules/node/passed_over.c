@@ -511,31 +511,56 @@ static clock_warning ask_of_step_back(rule_trial *self, bool is_inherited)
     return warning;
 }
 
-// Of the samples that a clock has left ahead, the time of the last that the query has reached. 0: none has mattered.
-static uint64_t last_old_sample(const rule_trial *self)
+// The next two return the wall time until which a query's look-back holds samples that a clock has left ahead, or 0.
+static uint64_t mixed_until_by_marks(rule_trial *self, uint64_t reach_ms)
 {
     const sk_rule_input *how = self->how;
     sk_outranked marks = how->keyspace ? sk_outranked_of(how->keyspace, self->input->key) : (sk_outranked){0};
-    if (!marks.newest) return self->input->stray_ms; // Its space may keep no marks.
-    if (sk_step_is_small(marks.step_ms, (uint64_t)how->selector->range_ms)) return 0;
+    if (!marks.mixed_to || sk_step_is_small(marks.step_ms, (uint64_t)how->selector->range_ms)) return 0;
+    uint64_t until = self->wall_ms + self->rule->every_ms + SK_RULE_NEAR_MS;
+    if (marks.mixed_to <= until) return marks.mixed_to + reach_ms;
     sk_series_reader reader;
     sk_sample last;
     sk_series_reader_init(&reader, how->series);
-    uint64_t until = sk_min(marks.newest, self->wall_ms + self->rule->every_ms + SK_RULE_NEAR_MS);
-    return sk_series_last_until(&reader, until, &last) && sk_is_outranked(&marks, last.time) ? last.time : marks.passed;
+    if (sk_series_last_until(&reader, until, &last) && sk_is_outranked(&marks, last.time)) return last.time + reach_ms;
+    return marks.passed ? marks.passed + reach_ms : 0;
+}
+
+// No marks tell of a clock that has lost only a part of its lead, or of any in a mergeable space.
+static uint64_t mixed_until_by_memory(rule_trial *self, uint64_t reach_ms)
+{
+    enum { MINUTES_MAX = 0x7fff };
+    sk_watched_input *input = self->input;
+    const sk_series_future *future = &input->memory.future;
+    const sk_series *series = self->how->series;
+    uint64_t now_ms = self->wall_ms, newest = series->newest.time, range_ms = (uint64_t)self->how->selector->range_ms;
+    uint64_t left = sk_minus(input->mix_left, sk_minus(self->clock_ms / MINUTE_MS, input->clock_ms / MINUTE_MS));
+    if (future->is_clocks && (future->present || future->has_lost_track)) {
+        sk_series_reader reader;
+        sk_sample old;
+        sk_series_reader_init(&reader, series);
+        uint64_t from = sk_rule_later(future->present, now_ms) + 1;
+        bool is_slight =
+            sk_step_is_small(sk_minus(newest, from), range_ms) || sk_series_count(series, from, newest) < 2;
+        if ((left || !is_slight) && sk_series_first_from(&reader, from, &old) && old.time <= now_ms + reach_ms)
+            left = (old.time - now_ms + reach_ms) / MINUTE_MS + 1;
+    }
+    input->mix_left = sk_min(left, MINUTES_MAX) & MINUTES_MAX;
+    return left ? now_ms + left * MINUTE_MS : 0;
 }
 
 // M1 of mixed.h for a query, whether or not it gives warnings. One that protects waits for readings anyway (evidence.h).
 static clock_warning hold_start(rule_trial *self)
 {
     const sk_rule *rule = self->rule;
+    const sk_rule_input *how = self->how;
     clock_warning none = {.next_ms = SK_RULE_NEVER};
-    if (!self->how->selector || !self->how->selector->range_ms || !sk_rule_keeps_truth(rule, SK_LEVEL_6) ||
-        sk_rule_protects(rule))
+    if (!how->selector || !how->selector->range_ms || !sk_rule_keeps_truth(rule, SK_LEVEL_6) || sk_rule_protects(rule))
         return none;
     // A clean look must have ended the state that a mixed one has begun.
-    uint64_t old = last_old_sample(self), until_ms = old + self->how->reach_ms + rule->every_ms + MINUTE_MS;
-    if (!old || until_ms <= self->wall_ms || !sk_start_waits(self->own, rule, true, 0)) return none;
+    uint64_t reach_ms = how->reach_ms + rule->every_ms + MINUTE_MS;
+    uint64_t until_ms = sk_rule_later(mixed_until_by_marks(self, reach_ms), mixed_until_by_memory(self, reach_ms));
+    if (until_ms <= self->wall_ms || !sk_start_waits(self->own, rule, true, 0)) return none;
     begin_trial(self);
     double last = self->input->verdict.reading.value;
     self->input->is_mixed =

@@ -260,9 +260,7 @@ static sk_outranked follow_strays(const sk_keyspace *keyspace, sk_watched_input 
     const sk_series_memory *memory = before->wall_ms ? &before->memory : &input->memory;
     uint64_t until = input->wall_ms + (before->wall_ms ? SK_PRESENT_SLACK_MS : SK_STALE_AGE_MS);
     bool has_strays = memory->future.present || memory->stranding.is_stranded;
-    // The last few samples of a clock that was ahead are too near to make the input unknown.
-    bool goes_on = memory->future.count && input->stray_ms && input->stray_ms == before->wall_ms;
-    bool mixes = memory->future.is_clocks && (input->verdict.reason == SK_IS_AHEAD || goes_on);
+    bool mixes = memory->future.present && memory->future.is_clocks && input->verdict.reason == SK_IS_AHEAD;
     if (mixes || (has_strays && memory->future.next && memory->future.next <= until)) input->stray_ms = input->wall_ms;
     sk_outranked marks = keyspace ? sk_outranked_of(keyspace, input->key) : (sk_outranked){0};
     return marks.newest ? marks : (sk_outranked){.passed = input->stray_ms};

@@ -152,7 +152,8 @@ static void keep_present(sk_rule_editor *editor, sk_slice key, const sk_device_c
 {
     if ((clock->flags & SK_DEVICE_CLOCK_SETTLED) && clock->present < clock->newest)
         sk_outranked_put(editor, key,
-                         (sk_outranked){clock->present, clock->newest, .step_ms = clock->newest - clock->present});
+                         (sk_outranked){clock->present, clock->newest, .mixed_to = clock->newest,
+                                        .step_ms = clock->newest - clock->present});
 }
 
 static void follow_clock(sk_late_runs *runs, const sk_series_event *event, uint64_t clock_ms)

@@ -3,6 +3,7 @@
 #include "base/level.h"
 #include "base/numbers.h"
 #include "redis/keyspace/site_time.h"
+#include "site/rules/state/mixed.h"
 #include "site/rules/state/stale.h"
 #include "site/series/format/description.h"
 #include "site/series/state/stamps.h"
@@ -15,14 +16,18 @@ sk_outranked sk_outranked_of(const sk_keyspace *keyspace, sk_slice key)
     sk_value row;
     if (!sk_rule_row_get(keyspace, SK_RULE_ROW(OUTRANKED, .name = key), &row)) return (sk_outranked){0};
     sk_reader reader = sk_reader_make(row.bytes);
-    uint64_t present = sk_read_u64(&reader), passed = sk_read_u64(&reader), stray = sk_read_u64(&reader);
-    return (sk_outranked){present, row.meta, passed, stray, sk_read_u64(&reader)};
+    sk_outranked marks = {sk_read_u64(&reader), .newest = row.meta};
+    marks.passed = sk_read_u64(&reader);
+    marks.stray = sk_read_u64(&reader);
+    marks.mixed_to = sk_read_u64(&reader);
+    marks.step_ms = sk_read_u64(&reader);
+    return marks;
 }
 
 void sk_outranked_put(sk_rule_editor *editor, sk_slice key, sk_outranked marks)
 {
-    uint8_t bytes[32];
-    sk_put_u64(sk_put_u64(sk_put_u64(sk_put_u64(bytes, marks.present), marks.passed), marks.stray), marks.step_ms);
+    uint8_t bytes[40], *at = sk_put_u64(sk_put_u64(sk_put_u64(bytes, marks.present), marks.passed), marks.stray);
+    sk_put_u64(sk_put_u64(at, marks.mixed_to), marks.step_ms);
     sk_rule_row_put(editor, SK_RULE_ROW(OUTRANKED, .name = key), sk_slice_make(bytes, sizeof bytes), marks.newest);
 }
 
@@ -44,6 +49,17 @@ static bool comes_after_stray(const sk_keyspace *keyspace, const sk_series_event
            sk_series_count(late->series, late->to + 1, newest) == 1;
 }
 
+// A single sample ahead is a stray, and shows no clock.
+static void note_step(sk_outranked *marks, const sk_series_event *late)
+{
+    uint64_t time = late->to, newest = late->series->newest.time;
+    if (sk_step_is_small(newest - time, 0) || sk_series_count(late->series, time + 1, newest) < 2) return;
+    // A window that still reaches the earlier step's samples is at least so long.
+    if (sk_step_is_small(marks->step_ms, sk_minus(time, marks->mixed_to))) marks->step_ms = 0;
+    if (marks->step_ms < newest - time) marks->step_ms = newest - time;
+    marks->mixed_to = newest;
+}
+
 // A forecast that is renewed replaces its samples, or adds some in the future. Neither is a present reading.
 void sk_outranked_note(sk_rule_editor *editor, const sk_series_event *late, const sk_device_clock *clock)
 {
@@ -59,11 +75,12 @@ void sk_outranked_note(sk_rule_editor *editor, const sk_series_event *late, cons
     uint64_t stray = marks.stray;
     if (outranks || time == stray) marks.stray = 0;
     else if (comes_after_stray(keyspace, late, now_ms)) marks.stray = newest;
-    if (outranks && newest != marks.newest)
-        marks.step_ms = sk_series_count(late->series, time + 1, newest) > 1 ? newest - time : 0;
+    if (outranks && newest != marks.newest) note_step(&marks, late);
     if (outranks || sk_is_outranked(&marks, time)) {
-        uint64_t before = time_before(late), passed = sk_is_outranked(&marks, before) ? before : marks.passed;
-        marks = (sk_outranked){time, outranks ? newest : marks.newest, passed, marks.stray, marks.step_ms};
+        uint64_t before = time_before(late);
+        if (sk_is_outranked(&marks, before)) marks.passed = before;
+        if (outranks) marks.newest = newest;
+        marks.present = time;
     } else if (marks.stray == stray) {
         return;
     }
@@ -78,8 +95,9 @@ void sk_outranked_follow_removal(sk_rule_editor *editor, const sk_series_event *
     if (!marks.newest && !marks.stray) return;
     if (marks.stray >= removing->from) marks.stray = 0;
     marks.newest = sk_min(marks.newest, time_before(removing));
-    marks.passed = sk_min(marks.passed, marks.newest); // A window may still hold that one.
-    if (marks.newest > marks.present || marks.stray || marks.passed) sk_outranked_put(editor, removing->key, marks);
+    if (marks.mixed_to >= removing->from) // A window may still hold those that have gone by.
+        marks.mixed_to = marks.newest > marks.present ? marks.newest : sk_min(marks.passed, marks.newest);
+    if (marks.newest > marks.present || marks.stray || marks.mixed_to) sk_outranked_put(editor, removing->key, marks);
     else sk_rule_row_remove(editor, SK_RULE_ROW(OUTRANKED, .name = removing->key));
 }
 

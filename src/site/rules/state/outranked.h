@@ -15,8 +15,10 @@ typedef struct sk_outranked {
     uint64_t newest;
     uint64_t passed; // the last outranked one before `present`; 0: none
     uint64_t stray;  // a lone sample ahead that a delayed reading has come after, so either may be the newer; 0: none
-    uint64_t
-        step_ms; // from the first present reading to `newest`; 0: that was the only sample ahead, and shows no clock
+
+    // The last clock that has stepped back by more than a little. Its samples mix a query's windows (mixed.h).
+    uint64_t mixed_to; // the last of them; 0: none
+    uint64_t step_ms;  // An earlier and greater step stands in for it, while that may still matter.
 } sk_outranked;
 
 // These four decide outcomes.
