@@ -512,13 +512,15 @@ static clock_warning ask_of_step_back(rule_trial *self, bool is_inherited)
 }
 
 // The next two return the wall time until which a query's look-back holds samples that a clock has left ahead, or 0.
-static uint64_t mixed_until_by_marks(rule_trial *self, uint64_t reach_ms)
+static uint64_t mixed_until_by_marks(rule_trial *self, uint64_t offset_ms, uint64_t reach_ms)
 {
     const sk_rule_input *how = self->how;
     sk_outranked marks = how->keyspace ? sk_outranked_of(how->keyspace, self->input->key) : (sk_outranked){0};
     if (!marks.mixed_to || sk_step_is_small(marks.step_ms, (uint64_t)how->selector->range_ms)) return 0;
     uint64_t until = self->wall_ms + self->rule->every_ms + SK_RULE_NEAR_MS;
-    if (marks.mixed_to <= until) return marks.mixed_to + reach_ms;
+    reach_ms += offset_ms;
+    if (marks.mixed_to <= until) // A long offset has yet to come to them.
+        return marks.mixed_to + offset_ms <= until + marks.step_ms ? marks.mixed_to + reach_ms : 0;
     sk_series_reader reader;
     sk_sample last;
     sk_series_reader_init(&reader, how->series);
@@ -559,7 +561,9 @@ static clock_warning hold_start(rule_trial *self)
         return none;
     // A clean look must have ended the state that a mixed one has begun.
     uint64_t reach_ms = how->reach_ms + rule->every_ms + MINUTE_MS;
-    uint64_t until_ms = sk_rule_later(mixed_until_by_marks(self, reach_ms), mixed_until_by_memory(self, reach_ms));
+    uint64_t offset_ms = how->selector->offset_ms > 0 ? (uint64_t)how->selector->offset_ms : 0;
+    uint64_t until_ms = sk_rule_later(mixed_until_by_marks(self, offset_ms, reach_ms),
+                                      mixed_until_by_memory(self, reach_ms + sk_min(offset_ms, reach_ms)));
     if (until_ms <= self->wall_ms || !sk_start_waits(self->own, rule, true, 0)) return none;
     begin_trial(self);
     double last = self->input->verdict.reading.value;
@@ -749,7 +753,7 @@ uint64_t sk_look_at_passed_over(sk_look *look, const sk_rule *rule, sk_watched_i
                         sk_rule_has_told_unknown(look->hearing.own, rule, sk_look_name_clock_alarm(look, input->key));
     if (may_tell && how->keyspace) warning = ask(&self, &look->hearing, subject.size, is_inherited);
     else input->upload = (sk_input_upload){0};
-    clock_warning held = subject.size ? hold_start(&self) : (clock_warning){.next_ms = SK_RULE_NEVER};
+    clock_warning held = hold_start(&self);
     if (may_tell && !warning.complaint) warning.complaint = held.complaint; // M4 of mixed.h
     warning.next_ms = sk_min(warning.next_ms, held.next_ms);
     uint8_t ahead_before = input->ahead_warning;

@@ -24,7 +24,8 @@
 #include "site/rules/state/old_uploads.h"
 
 // Call it after the input has been judged. Returns the wall time at which to look again. `subject` is empty for an input
-// that is not needed, such as a flag behind `unless`. That has no alarm for its silence, and warns only of uploads.
+// that is not needed, such as a flag behind `unless`. That has no alarm for its silence, and warns only of uploads
+// and of a start that waits.
 uint64_t sk_look_at_passed_over(sk_look *look, const sk_rule *rule, sk_watched_input *input, const sk_rule_input *how,
                                 bool may_tell, sk_slice subject);
 sk_slice sk_look_name_clock_alarm(sk_look *look, sk_slice key); // replaces the look's text
